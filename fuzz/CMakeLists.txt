@@ -11,7 +11,7 @@ target_link_libraries(taskwire_fuzz_support
     PUBLIC taskwire::proto Threads::Threads PRIVATE taskwire_build)
 target_include_directories(taskwire_fuzz_support PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 
-foreach(name IN ITEMS table method frame_stream connection session uri)
+foreach(name IN ITEMS table method frame_stream connection session uri http)
     set(sources ${name}.cpp)
     if(name STREQUAL "uri")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
@@ -29,7 +29,8 @@ foreach(name IN ITEMS table method frame_stream connection session uri)
         set(target replay_${name})
     endif()
     target_link_libraries(${target} PRIVATE taskwire_fuzz_support taskwire_build)
-    target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR}/lib)
+    target_include_directories(${target} PRIVATE
+        ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)
 endforeach()
 if(TASKWIRE_BUILD_FUZZ)
     target_compile_options(taskwire_proto PRIVATE -fsanitize=fuzzer-no-link)

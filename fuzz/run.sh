@@ -5,7 +5,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/fuzz
 build=$root/build/fuzz
-targets=(table method frame_stream connection session uri)
+targets=(table method frame_stream connection session uri http)
 . "$root/tests/support/steps.sh"
 # ASan keeps freed blocks to catch their use; without a limit they would be most of the memory.
 export ASAN_OPTIONS=quarantine_size_mb=4:malloc_context_size=10
@@ -16,7 +16,7 @@ usage: fuzz/run.sh [TARGET|all] [SECONDS]    fuzzes; 30 s, or 600 s with TASKWIR
        fuzz/run.sh --save [TARGET|all]       minimises what was found into fuzz/corpus
        fuzz/run.sh --coverage [TARGET|all]   how much of the code under test the corpus reaches
 
-Targets: table method frame_stream connection session uri. `all` runs two at once. New inputs stay
+Targets: table method frame_stream connection session uri http. `all` runs two at once. New inputs stay
 in build/fuzz/corpus/TARGET for the next run; a crash is kept in build/fuzz/crashes and fails.
 END
 }
@@ -47,7 +47,7 @@ gather() { # gather TARGET
 
 limits() { # limits TARGET: libFuzzer's options
     local dictionary=$build/amqp.dict
-    if [[ $1 == uri ]]; then dictionary=$here/uri.dict; fi
+    if [[ -e $here/$1.dict ]]; then dictionary=$here/$1.dict; fi
     # An input takes milliseconds and no block of 16 MiB. entry.cpp limits the heap of an input; the
     # whole process also has ASan's records, which grow for a while.
     echo -max_len=4096 -len_control=10 -timeout=10 -rss_limit_mb=800 -malloc_limit_mb=16 \
@@ -88,6 +88,7 @@ save() { # save TARGET
 coverage() { # coverage TARGET
     local -a judged=("$root/proto/taskwire")
     if [[ $1 == uri ]]; then judged=("$root/lib/taskwire/uri.cpp"); fi
+    if [[ $1 == http ]]; then judged=("$root/tools/health/request.hpp"); fi
     gather "$1"
     LLVM_PROFILE_FILE=$build/$1.profraw quietly "$build/$1.log" \
         "$build/fuzz/fuzz_$1" -runs=0 "$build/corpus/$1"

@@ -34,9 +34,10 @@ taskwire_add_room(units
     SOURCES duration.cpp number.cpp size.cpp time_point.cpp
     USES taskwire_fmt)
 taskwire_add_room(desk
-    SOURCES delay.cpp desk.cpp desk_ends.cpp desk_leases.cpp desk_losses.cpp desk_passing.cpp
-        desk_time.cpp end_status.cpp finished_tasks.cpp ladder.cpp lease_course.cpp lease_state.cpp
-        overtaken_tasks.cpp recognition.cpp)
+    SOURCES delay.cpp desk.cpp desk_batches.cpp desk_channels.cpp desk_copies.cpp desk_ends.cpp
+        desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp end_status.cpp
+        finished_tasks.cpp ladder.cpp lease_course.cpp lease_state.cpp overtaken_tasks.cpp
+        recognition.cpp rota.cpp)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)
@@ -45,6 +46,9 @@ taskwire_add_room(process
         guard.cpp input_file.cpp interpreter.cpp launch.cpp line_merger.cpp output_pipe.cpp
         session.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
     USES taskwire_tools_io)
+taskwire_add_room(health
+    SOURCES address.cpp metrics.cpp queue_health.cpp server.cpp service_manager.cpp
+    USES taskwire_tools_desk taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(console
     SOURCES duration_histogram.cpp log_histogram.cpp progress.cpp rate_meter.cpp redrawn_line.cpp
         reporter.cpp status_ticker.cpp summary.cpp terminal.cpp
@@ -68,11 +72,16 @@ taskwire_add_room(producer
         records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES bodies.cpp command_output.cpp crew.cpp crew_orders.cpp event_text.cpp file_name.cpp idle_watch.cpp intake.cpp
-        leasing.cpp metadata.cpp options.cpp parking.cpp run.cpp rungs.cpp statistics.cpp
-        substitution.cpp task.cpp task_copy.cpp task_environment.cpp task_run.cpp verdict.cpp
-        waiting_tasks.cpp worker.cpp worker_ends.cpp worker_finish.cpp
-    USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_process nlohmann_json::nlohmann_json)
+    SOURCES bodies.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp event_json.cpp
+        event_text.cpp file_name.cpp hand.cpp idle_watch.cpp intake.cpp leasing.cpp lookout.cpp
+        metadata.cpp options.cpp output_shape.cpp parking.cpp run.cpp rungs.cpp statistics.cpp
+        substitution.cpp supply_options.cpp task.cpp task_copy.cpp task_environment.cpp task_run.cpp
+        verdict.cpp waiting_tasks.cpp worker.cpp worker_empty.cpp worker_ends.cpp worker_finish.cpp
+    USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_health taskwire_tools_process
+        nlohmann_json::nlohmann_json)
+taskwire_add_room(check
+    SOURCES run.cpp
+    USES taskwire_tools_cli taskwire_tools_health)
 taskwire_add_room(failed
     SOURCES copies.cpp failed_task.cpp inspection.cpp listing.cpp options.cpp queue_reader.cpp
         result.cpp returner.cpp run.cpp selection.cpp
@@ -89,13 +98,14 @@ foreach(tool IN ITEMS producer worker bench)
     add_executable(taskwire-${tool} ${tool}/main.cpp)
     target_link_libraries(taskwire-${tool} PRIVATE taskwire_tools_${tool})
 endforeach()
-target_link_libraries(taskwire-worker PRIVATE taskwire_tools_failed taskwire_tools_topology)
+target_link_libraries(taskwire-worker PRIVATE
+    taskwire_tools_check taskwire_tools_failed taskwire_tools_topology)
 
 # The manual pages and completions in share/ are committed, so that a cross build need not run this.
 if(TASKWIRE_BUILD_TESTS)
     add_executable(taskwire-manual manual/completions.cpp manual/main.cpp manual/man_page.cpp)
     target_link_libraries(taskwire-manual PRIVATE taskwire_tools_producer taskwire_tools_worker
-        taskwire_tools_failed taskwire_tools_topology taskwire_tools_bench)
+        taskwire_tools_failed taskwire_tools_topology taskwire_tools_check taskwire_tools_bench)
     add_custom_target(manual COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual/write.sh
         $<TARGET_FILE:taskwire-manual> ${CMAKE_CURRENT_SOURCE_DIR})
 endif()

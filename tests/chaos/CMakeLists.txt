@@ -27,6 +27,9 @@ add_test(NAME chaos.library COMMAND Python3::Interpreter ${chaos} ${library}
     $<TARGET_FILE:taskwire_fault_proxy> ${broker_sh} --queue-type quorum)
 add_test(NAME chaos.tools COMMAND Python3::Interpreter ${chaos} ${tools}
     $<TARGET_FILE:taskwire_fault_proxy> ${broker_sh} --queue-type classic)
+add_test(NAME chaos.features COMMAND Python3::Interpreter ${chaos}
+    features:$<TARGET_FILE:taskwire-producer>,$<TARGET_FILE:taskwire-worker>
+    $<TARGET_FILE:taskwire_fault_proxy> ${broker_sh} --queue-type classic)
 add_test(NAME chaos.cluster COMMAND Python3::Interpreter
     ${CMAKE_CURRENT_SOURCE_DIR}/cluster.py ${library} ${broker_sh})
 add_test(NAME chaos.suspended COMMAND Python3::Interpreter
@@ -36,7 +39,7 @@ add_test(NAME chaos.reconnections COMMAND Python3::Interpreter
     $<TARGET_FILE:taskwire_fault_proxy> ${broker_sh})
 set_tests_properties(chaos.reconnections PROPERTIES ENVIRONMENT ${taskwire_asan_lean})
 set_tests_properties(chaos.library chaos.tools chaos.cluster chaos.suspended chaos.reconnections
-    PROPERTIES TIMEOUT 7200)
+    chaos.features PROPERTIES TIMEOUT 7200)
 if(NOT TASKWIRE_SANITIZE) # it counts bytes per message, and sanitizers add to them
     add_test(NAME chaos.flood COMMAND Python3::Interpreter
         ${CMAKE_CURRENT_SOURCE_DIR}/flood_test.py $<TARGET_FILE:taskwire_chaos_load> ${broker_sh})

@@ -3,7 +3,7 @@
 
 Usage: chaos.py SUBJECT PROXY BROKER_SH [--queue-type T] [--faults N] [--broker-kills N] [--tasks N]
                 [--only KIND...]
-       SUBJECT is `tools:PRODUCER,WORKER` or `library:LOAD`
+       SUBJECT is `tools:PRODUCER,WORKER`, the same with `features:`, or `library:LOAD`
 
 Each kind of fault happens N times, in an order and with numbers that the seed decides
 ($TASKWIRE_TEST_SEED gives a run again). The verdict is a count: what was confirmed must be done.

@@ -267,6 +267,17 @@ class Tools:
         return [*shared, name]
 
 
+class AllFeatures(Tools):
+    """Its workers have a second queue, a rate and batches, so their channels change all the time."""
+
+    def worker(self, url, name, index, ledger):
+        return [self.worker_path, "--url", url, "--heartbeat", "2s", "--queue-type", "classic", "-j", "3",
+                "--queue", "spare", "--queue", name, *["--strict"] * (index % 2), "--rate", "300/s",
+                "--batch", "20", "--batch-wait", "50ms", "--health", f"{ledger}.sock", "--log-format", "json",
+                "--shell", "while read -r body && IFS=\\\" read -r _ _ _ id _ <&3; do "
+                f"echo \"$body $TASK_REDELIVERED $id\"; done >>{ledger}"]
+
+
 class Library:
     """The client alone, in a small program."""
 
@@ -285,9 +296,9 @@ class Library:
 
 
 def subject_of(words):
-    """`tools:PRODUCER,WORKER` or `library:LOAD`."""
+    """`tools:PRODUCER,WORKER`, the same with `features:`, or `library:LOAD`."""
     kind, _, programs = words.partition(":")
-    return (Tools if kind == "tools" else Library)(*programs.split(","))
+    return {"tools": Tools, "features": AllFeatures, "library": Library}[kind](*programs.split(","))
 
 
 class Fleet:

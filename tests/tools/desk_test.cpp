@@ -190,6 +190,15 @@ TEST_SUITE("a desk") {
         CHECK(at.one<order::settle>().delivery == again);
     }
 
+    TEST_CASE("does not take a task for done because another queue had the same message") {
+        office at({.channel_count = 2, .weights = {1, 1}});
+        at.tasks.looked(0, true, at.now);
+        const auto task = at.deliver("a");
+        at.tasks.connection_lost(at.now);
+        at.end(task).deliver("a", 1, 1, true);
+        CHECK(at.all<order::settle>().empty());
+    }
+
     TEST_CASE("terminates a task that it could not recognize") {
         office at;
         const auto task = at.tasks.delivered(0, {.id = "made up"}, at.now);
@@ -303,11 +312,12 @@ TEST_SUITE("a desk") {
 
     TEST_CASE("treats a body that is only passed on like any task when something happens") {
         office at({.slot_count = 3, .prefetch_count = 3, .has_commands = false});
-        const auto first = at.deliver("a");
-        const auto second = at.deliver("b");
-        CHECK(at.one<order::run>().task == second);
-        CHECK(at.end(first).one<order::settle>().delivery == first);
-        CHECK(at.one<order::forget>().delivery == first);
+        const std::vector first{at.tasks.pass(0, at.now), at.tasks.pass(0, at.now)};
+        const auto second = at.tasks.pass(0, at.now);
+        CHECK(at.tasks.pass(0, at.now) == 0); // beyond the prefetch
+        at.tasks.written(first, at.now);
+        CHECK(at.read().one<order::settle_row>().first == first.front());
+        CHECK(at.one<order::settle_row>().count == 2);
         CHECK(at.tasks.busy_count() == 1);
         SUBCASE("there is no room for it") {
             CHECK(at.end(second, verdict::not_now).one<order::copy>().task == second);

@@ -10,17 +10,17 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-worker_options parse(std::vector<std::string> arguments) {
+worker_options parse(const std::vector<std::string>& arguments) {
     worker_options options;
-    const auto text = parse_worker_options(std::move(arguments), options);
+    const auto text = parse_worker_options(arguments, options);
     CHECK_FALSE(text.has_value());
     return options;
 }
 
-std::string complaint(std::vector<std::string> arguments) {
+std::string complaint(const std::vector<std::string>& arguments) {
     worker_options options;
     try {
-        parse_worker_options(std::move(arguments), options);
+        parse_worker_options(arguments, options);
     } catch (const usage_error& fault) {
         CHECK(fault.code() == exit_code::usage);
         return fault.what();
@@ -35,17 +35,17 @@ using words = std::vector<std::string>;
 TEST_SUITE("worker options") {
     TEST_CASE("a queue alone: bodies to stdout") {
         const auto options = parse({"mails"});
-        CHECK(options.queue == "mails");
+        CHECK(options.queues.at(0).name == "mails");
         CHECK(options.command.empty());
         CHECK(options.jobs == 1);
         CHECK(options.prefetch_count == 100);
-        CHECK(options.failed_queue == "mails.failed");
+        CHECK(options.queues.at(0).failed == "mails.failed");
         CHECK(options.kill_after == std::chrono::seconds{10});
         CHECK(options.timeout == std::chrono::seconds{0});
         CHECK(options.stop_codes.count() == 1);
         CHECK(options.stop_codes[99]);
         CHECK(options.retries.attempt_limit() == 6);
-        CHECK_FALSE(options.is_batch());
+        CHECK_FALSE(options.has_goal());
     }
 
     TEST_CASE("what an outage means") {
@@ -72,9 +72,9 @@ TEST_SUITE("worker options") {
         CHECK(options.retries.final_statuses.count() == 2);
         CHECK(options.retries.lost_run_count_max == 5);
         CHECK(options.retries.at_end == desk::next_step::drop);
-        CHECK(options.failed_queue == "q.failed"); // of the queue, if it is created
+        CHECK(options.queues.at(0).failed == "q.failed"); // of the queue, if it is created
         CHECK(parse({"--failed-queue", "stop", "q"}).retries.at_end == desk::next_step::stop);
-        CHECK(parse({"--failed-queue", "x", "q"}).failed_queue == "x");
+        CHECK(parse({"--failed-queue", "x", "q"}).queues.at(0).failed == "x");
         CHECK(complaint({"--jitter", "101%", "q"}) ==
               "--jitter: '101' is not a number from 0 to 100");
     }
@@ -93,11 +93,11 @@ TEST_SUITE("worker options") {
 
     TEST_CASE("a queue whose leases cannot have a name is refused, if it needs any") {
         const std::string longest(255 - std::string_view{".lease."}.size() - 36, 'q');
-        CHECK(parse({longest, "cmd"}).queue == longest);
+        CHECK(parse({longest, "cmd"}).queues.at(0).name == longest);
         const std::string longer = longest + "q";
         CHECK(complaint({longer, "cmd"}).find("AMQP allows 255") != std::string::npos);
-        CHECK(parse({longer}).queue == longer);
-        CHECK(parse({"--must-exist", longer, "cmd"}).queue == longer);
+        CHECK(parse({longer}).queues.at(0).name == longer);
+        CHECK(parse({"--must-exist", longer, "cmd"}).queues.at(0).name == longer);
     }
 
     TEST_CASE("the command's options are its own") {
@@ -156,15 +156,15 @@ TEST_SUITE("worker options") {
         CHECK(options.task_count_max == 1);
         CHECK(options.jobs == 1);
         CHECK(options.prefetch_count == 1);
-        CHECK(options.is_batch());
+        CHECK(options.has_goal());
         CHECK(complaint({"--once", "--max-tasks", "2", "q"}) == "--once is --max-tasks 1");
     }
 
     TEST_CASE("batch runs") {
-        CHECK(parse({"--exit-when-empty", "q"}).is_batch());
-        CHECK(parse({"--exit-when-idle", "5s", "q"}).is_batch());
-        CHECK(parse({"--max-tasks", "9", "q"}).is_batch());
-        CHECK_FALSE(parse({"--max-time", "1h", "q"}).is_batch());
+        CHECK(parse({"--exit-when-empty", "q"}).has_goal());
+        CHECK(parse({"--exit-when-idle", "5s", "q"}).has_goal());
+        CHECK(parse({"--max-tasks", "9", "q"}).has_goal());
+        CHECK_FALSE(parse({"--max-time", "1h", "q"}).has_goal());
     }
 
     TEST_CASE("all processors") {
@@ -234,6 +234,47 @@ TEST_SUITE("exit statuses") {
         CHECK(found.count() == 1);
         CHECK(parse_exit_statuses("one", found) ==
               "'one' is not a list of exit statuses such as 1,3,70-79, nor none");
+    }
+}
+
+TEST_SUITE("the supply of tasks") {
+    TEST_CASE("--queue takes the place of QUEUE, and its weights are the slots") {
+        const auto options = parse({"--queue", "a:b:4", "--queue=c:d", "--", "rm", "--", "-x"});
+        CHECK(options.queues.at(0).name == "a:b");
+        CHECK(options.queues.at(1).failed == "c:d.failed");
+        CHECK(options.jobs == 5);
+        CHECK(options.command == words{"rm", "--", "-x"});
+        CHECK(parse({"--queue", "a:4", "-j2"}).jobs == 2);
+        CHECK(parse({"a:4"}).queues.at(0).name == "a:4");
+        CHECK(complaint({"--queue", "a", "b"}).starts_with("with --queue, each queue needs"));
+        CHECK(complaint({"--queue", "a", "--queue", "a:2"}) == "--queue a is given twice");
+        CHECK(complaint({"--queue", "a:2026"}).ends_with("write a:2026:1"));
+        CHECK(complaint({"--queue", "a:2", "--strict"}).ends_with("leave out their weights"));
+        CHECK(complaint({"--queue", "a:999", "--queue", "b:9", "--", "x"}).ends_with("--jobs"));
+    }
+
+    TEST_CASE("QUEUE wins over a variable") {
+        ::setenv("TASKWIRE_QUEUE", "other", 1);
+        CHECK(parse({"q", "--", "cmd"}).queues.at(0).name == "q");
+        CHECK(parse({"--", "cmd"}).queues.at(0).name == "other");
+        ::unsetenv("TASKWIRE_QUEUE");
+    }
+
+    TEST_CASE("a rate is a count and a time") {
+        const auto rate = [](const char* text) { return parse({"--rate", text, "q"}).rate; };
+        CHECK(rate("30/m").interval == std::chrono::seconds{2});
+        CHECK(rate("1/5s").burst == 1);
+        CHECK(rate("3").interval.count() == 333'333'334);
+        CHECK(rate("500/s").burst == 50);
+        for (const char* each : {"0/s", "1/", "/s", "1/0", "0.5/s", "1/w"})
+            CHECK(complaint({"--rate", each, "q"}).starts_with("--rate: '"));
+        CHECK(complaint({"--burst", "2", "q"}) == "--burst needs a --rate");
+    }
+
+    TEST_CASE("a batch has a command, and no single body") {
+        CHECK(complaint({"--batch", "2", "q"}) == "--batch needs a COMMAND");
+        CHECK(complaint({"--batch", "2", "q", "echo", "{}"}).starts_with("--batch has no {}"));
+        CHECK(complaint({"--batch", "2", "q", "cat", "{file}"}) == "none");
     }
 }
 

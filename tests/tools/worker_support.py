@@ -26,6 +26,13 @@ def use(producer, worker, url, broker_sh=""):
     PRODUCER, WORKER, URL, BROKER_SH = producer, worker, url, broker_sh
 
 
+def main():
+    """Runs a file's tests; its arguments are PRODUCER WORKER BROKER_SH BROKER_DIR."""
+    producer, worker, broker_sh, directory = sys.argv[1:5]
+    use(producer, worker, subprocess.check_output([broker_sh, "url", directory], text=True).strip(), broker_sh)
+    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+
+
 def until(condition, what, patience_s=PATIENCE_S):
     """Waits for a condition that sends no event, such as a count in the broker."""
     deadline = time.monotonic() + patience_s

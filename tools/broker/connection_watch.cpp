@@ -44,7 +44,7 @@ void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
     is_connected_ = false;
     // A queue that does not answer may cost the connection: that is one trouble.
-    is_told_ = is_told_ || queue_away_since_.has_value();
+    is_told_ = is_told_ || !away_since_.empty();
     if (!std::exchange(is_told_, true))
         say_.warning(
             fmt::format("connection lost: {}; trying again{}", explain(event.why), for_how_long()));
@@ -63,7 +63,7 @@ void connection_watch::on(const client_event::recovered& event) {
     is_told_ = false;
     changed_.now();
     const std::string news = fmt::format("back after {}", format_duration(event.outage));
-    if (queue_away_since_)
+    if (!away_since_.empty())
         say_.detail(news);
     else
         say_.info(news);
@@ -89,29 +89,33 @@ std::string connection_watch::for_how_long() const {
     return wait_max_ ? " for " + spell_duration(*wait_max_) : "";
 }
 
-bool connection_watch::may_await_queue(const error& refusal) {
+bool connection_watch::may_await_queue(const error& refusal, const std::string& queue) {
     const auto now = std::chrono::steady_clock::now();
-    if (!queue_away_since_) {
-        queue_away_since_ = now;
+    const auto [since, is_new] = away_since_.emplace(queue, now);
+    if (is_new) {
+        advice_context about = context_;
+        about.queue = queue.empty() ? context_.queue : queue;
         if (wait_max_ != std::chrono::milliseconds::zero())
-            say_.warning(fmt::format("{}; trying again{}", advise(refusal, context_).problem,
-                                     for_how_long()));
+            say_.warning(
+                fmt::format("{}; trying again{}", advise(refusal, about).problem, for_how_long()));
     }
-    return !wait_max_ || now - *queue_away_since_ < *wait_max_;
+    return !wait_max_ || now - since->second < *wait_max_;
 }
 
-void connection_watch::on_queue_back() {
-    if (std::exchange(queue_away_since_, std::nullopt))
-        say_.info(fmt::format("queue '{}' is back", context_.queue));
+void connection_watch::on_queue_back(const std::string& queue) {
+    if (away_since_.erase(queue) > 0)
+        say_.info(fmt::format("queue '{}' is back", queue.empty() ? context_.queue : queue));
 }
 
 asio::awaitable<void>
-connection_watch::repeat_until_done(std::function<asio::awaitable<void>()> prepare) {
-    co_await await_answer(std::move(prepare));
-    on_queue_back();
+connection_watch::repeat_until_done(std::function<asio::awaitable<void>()> prepare,
+                                    std::string_view queue) {
+    co_await await_answer(std::move(prepare), queue);
+    on_queue_back(std::string(queue));
 }
 
-asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitable<void>()> ask) {
+asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitable<void>()> ask,
+                                                     std::string_view queue) {
     while (true) {
         // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
         const std::uint64_t losses_before = loss_count_;
@@ -125,7 +129,7 @@ asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitab
         // The client may learn of the loss a moment after `ask` does.
         co_await asio::post(strand_, asio::use_awaitable);
         if (loss_count_ == losses_before) {
-            if (!is_away(*fault) || !may_await_queue(*fault))
+            if (!is_away(*fault) || !may_await_queue(*fault, std::string(queue)))
                 throw *fault;
             co_await changed_.wait_for(queue_pause);
             continue;

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -35,16 +36,19 @@ class connection_watch {
     bool is_connected() const { return is_connected_; }
 
     /// The queue is away (see is_away) or back. Returns false if it has been away for longer than
-    /// --reconnect allows.
-    bool may_await_queue(const error& refusal);
-    void on_queue_back();
+    /// --reconnect allows. `queue`, here and below: "" is that of the context.
+    bool may_await_queue(const error& refusal, const std::string& queue = {});
+    void on_queue_back(const std::string& queue = {});
+    bool awaits_queue(const std::string& queue) const { return away_since_.contains(queue); }
 
     /// Runs `prepare`, and repeats it if the connection was lost meanwhile and is back, or while
     /// the queue is away. So `prepare` must be safe to repeat.
     /// *Errors*: throws what `prepare` throws, unless that has passed.
-    asio::awaitable<void> repeat_until_done(std::function<asio::awaitable<void>()> prepare);
+    asio::awaitable<void> repeat_until_done(std::function<asio::awaitable<void>()> prepare,
+                                            std::string_view queue = {});
     /// The same for a question whose answer does not show whether the queue is back.
-    asio::awaitable<void> await_answer(std::function<asio::awaitable<void>()> ask);
+    asio::awaitable<void> await_answer(std::function<asio::awaitable<void>()> ask,
+                                       std::string_view queue = {});
 
   private:
     void on(const client_event::lost& event);
@@ -63,8 +67,8 @@ class connection_watch {
     std::uint64_t loss_count_ = 0;
     bool is_connected_ = false;
     bool has_ended_ = false;
-    bool is_told_ = false; // the present outage
-    std::optional<std::chrono::steady_clock::time_point> queue_away_since_;
+    bool is_told_ = false;                                                    // the present outage
+    std::map<std::string, std::chrono::steady_clock::time_point> away_since_; // by queue
 };
 
 } // namespace taskwire::tools

@@ -195,11 +195,12 @@ command_line parse_command_line(const command_table& table, std::vector<std::str
     } catch (const CLI::Error& fault) {
         throw usage_error(fault.what());
     }
+    const std::set<std::string> typed = given_options(app, table);
     filler fill(app, table);
     fill.fill_from(read_environment(table));
-    if (app.count("--config") > 0)
+    if (given_options(app, table).contains("--config"))
         fill.fill_from(read_config(table, app.get_option("--config")->results().back(), warnings));
-    return {.operands = operands_of(app), .given = given_options(app, table)};
+    return {.operands = operands_of(app), .given = given_options(app, table), .typed = typed};
 }
 
 } // namespace taskwire::tools

@@ -19,6 +19,7 @@ struct command_line {
     /// The long names of the options that were given: as arguments, in the environment, in the
     /// file.
     std::set<std::string> given = {};
+    std::set<std::string> typed = {}; // those that are arguments
 };
 
 /// Parses `arguments` (without the program's name), then takes missing options from

@@ -29,11 +29,12 @@ void check_threads() {
 
 } // namespace
 
-console::console(const char* tool, const shared_options& options, const connect_options& to)
+console::console(const char* tool, const shared_options& options, const connect_options& to,
+                 reporter::formatter format)
     : io(1),
       screen(examine_terminal(STDERR_FILENO, options.color)),
-      line(STDERR_FILENO, wants_line(options, screen)),
-      says(tool, line, options.quiet > 0 ? -1 : options.verbose, screen.color) {
+      line(STDERR_FILENO, format == nullptr && wants_line(options, screen)),
+      says(tool, line, options.quiet > 0 ? -1 : options.verbose, screen.color, format) {
     check_threads();
     line.attach(io.get_executor());
     for (const std::string& each : options.warnings)

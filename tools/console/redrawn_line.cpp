@@ -57,8 +57,10 @@ void redrawn_line::write(std::string_view bytes) {
         left_out_ += static_cast<std::uint64_t>(std::count(bytes.begin(), bytes.end(), '\n'));
         return;
     }
-    if (const std::uint64_t count = std::exchange(left_out_, 0); count > 0)
-        to_.write_at_once(fmt::format("[{} lines left out: nobody read them in time]\n", count));
+    if (const std::uint64_t count = std::exchange(left_out_, 0); count > 0) {
+        const std::string gap = fmt::format("[{} lines left out: nobody read them in time]", count);
+        to_.write_at_once(format_ != nullptr ? format_("warning", gap, {}) : gap + "\n");
+    }
     to_.write_at_once(bytes);
 }
 

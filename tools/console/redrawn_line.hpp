@@ -20,6 +20,8 @@ namespace taskwire::tools {
 class redrawn_line {
   public:
     using clock = std::chrono::steady_clock;
+    using formatter = std::string (*)(std::string_view level, std::string_view text,
+                                      std::string_view remedy);
     static constexpr std::chrono::milliseconds interval{100};
     static constexpr std::size_t backlog_max = std::size_t{1} << 20U; // bytes
 
@@ -33,6 +35,9 @@ class redrawn_line {
     void attach(const asio::any_io_executor& executor) { to_.attach(executor); }
     /// Lets the event loop end even if text is still unread.
     void detach() { to_.detach(); }
+
+    /// For its own message about lines that it has left out.
+    void format_with(formatter format) { format_ = format; }
 
     bool enabled() const { return enabled_; }
 
@@ -52,6 +57,7 @@ class redrawn_line {
     void write(std::string_view bytes);
 
     output to_;
+    formatter format_ = nullptr;
     std::uint64_t left_out_ = 0; // lines, since the last that was written
     bool enabled_;
     bool ever_drawn_ = false;

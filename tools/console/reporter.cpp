@@ -14,12 +14,12 @@ constexpr std::string_view reset = "\x1b[0m";
 } // namespace
 
 void reporter::error(std::string_view problem, std::string_view remedy) {
-    say(red, problem, remedy);
+    say("error", problem, remedy);
 }
 
 void reporter::warning(std::string_view text) {
     if (verbosity_ >= 0)
-        say(yellow, text);
+        say("warning", text);
 }
 
 void reporter::warning_once(std::string_view text) {
@@ -29,25 +29,28 @@ void reporter::warning_once(std::string_view text) {
 
 void reporter::info(std::string_view text) {
     if (verbosity_ >= 0)
-        say(uncolored, text);
+        say("info", text);
 }
 
 void reporter::detail(std::string_view text) {
     if (verbosity_ >= 1)
-        say(uncolored, text);
+        say("debug", text);
 }
 
 void reporter::trace(std::string_view text) {
     if (verbosity_ >= 2)
-        say(uncolored, text);
+        say("debug", text);
 }
 
 void reporter::plain(std::string_view text, bool important) {
     if (verbosity_ >= 0 || important)
-        line_.print(printable(text) + "\n");
+        line_.print(format_ != nullptr ? format_("info", text, {}) : printable(text) + "\n");
 }
 
-void reporter::say(std::string_view color, std::string_view text, std::string_view more) {
+void reporter::say(std::string_view level, std::string_view text, std::string_view more) {
+    if (format_ != nullptr)
+        return line_.print(format_(level, text, more));
+    const std::string_view color = level == "error" ? red : level == "warning" ? yellow : uncolored;
     std::string out = tool_ + ": " + printable(text);
     if (color_ && !color.empty())
         out = std::string(color) + tool_ + ":" + std::string(reset) + " " + printable(text);

@@ -14,9 +14,19 @@ namespace taskwire::tools {
 /// *Thread safety*: none.
 class reporter {
   public:
+    /// Makes a whole line for programs. Levels are error, warning, info and debug.
+    using formatter = redrawn_line::formatter;
+
     /// `verbosity`: -1 errors only, 0 as usual, 1 and 2 more.
-    reporter(std::string tool, redrawn_line& line, int verbosity, bool color)
-        : tool_(std::move(tool)), line_(line), verbosity_(verbosity), color_(color) {}
+    reporter(std::string tool, redrawn_line& line, int verbosity, bool color,
+             formatter format = nullptr)
+        : tool_(std::move(tool)),
+          line_(line),
+          verbosity_(verbosity),
+          color_(color),
+          format_(format) {
+        line.format_with(format);
+    }
 
     /// What went wrong and, indented below, what to do about it; `remedy` may be empty.
     void error(std::string_view problem, std::string_view remedy = {});
@@ -34,12 +44,13 @@ class reporter {
     redrawn_line& line() { return line_; }
 
   private:
-    void say(std::string_view color, std::string_view text, std::string_view more = {});
+    void say(std::string_view level, std::string_view text, std::string_view more = {});
 
     std::string tool_;
     redrawn_line& line_;
     int verbosity_;
     bool color_;
+    formatter format_;
     std::set<std::string, std::less<>> said_once_;
 };
 

@@ -4,8 +4,7 @@
 #include <desk/order.hpp>
 
 #include <cstddef>
-#include <optional>
-#include <vector>
+#include <deque>
 
 namespace taskwire::tools::desk {
 
@@ -23,9 +22,17 @@ struct task_channel {
     std::size_t claim_count = 0; // deliveries that are not settled
     std::size_t lease_count = 0; // tasks that a lease keeps; no other may take their slots
     bool is_told_to_rest = false;
-    /// The task acknowledged last. Only the next delivery proves that the broker has the
+    std::size_t queue = 0;
+    std::size_t prefetch_count = 1;
+    std::deque<delivery_number> waiting = {}; // for a slot
+    /// The tasks acknowledged last. Only a delivery in its place proves that the broker has an
     /// acknowledgement.
-    std::optional<task_identity> unproven = {};
+    std::deque<task_identity> unproven = {};
+
+    bool is_full() const { return claim_count >= prefetch_count; }
+    bool is_hungry() const { return !is_told_to_rest && claim_count == 0; }
+    /// A task that is published would come at once.
+    bool is_listening() const { return is_hungry() && phase == channel_phase::consuming; }
 };
 
 } // namespace taskwire::tools::desk

@@ -15,11 +15,17 @@ constexpr std::chrono::minutes finished_time_max{5};
 
 desk::desk(const desk_options& how)
     : options_(how),
-      channels_(how.channel_count),
+      slots_(how.slot_count, how.weights.size()),
+      rota_(how.weights, how.is_strict),
+      pace_(how.rate),
       finished_(finished_time_max),
       breaker_(how.failure_count_max) {
-    for (std::size_t slot = 0; slot < how.slot_count; ++slot)
-        free_slots_.push(slot);
+    for (std::size_t number = 0; number < how.channel_count; ++number) {
+        const std::size_t queue = how.queue_of(number);
+        channels_.push_back({.is_told_to_rest = how.needs_rota(),
+                             .queue = queue,
+                             .prefetch_count = how.prefetch_of(queue)});
+    }
 }
 
 std::optional<any_order> desk::poll() {
@@ -30,51 +36,73 @@ std::optional<any_order> desk::poll() {
     return std::nullopt;
 }
 
-held_task& desk::hold(delivery_number number) {
-    held_task& task = tasks_[number];
+void desk::tell(const finished_task& about, task_event&& what) {
+    what.task = about.id;
+    what.from = about.identity.queue;
+    what.attempt = about.identity.attempt;
+    tell(std::move(what));
+}
+
+void desk::tell(const held_task& about, task_event&& what) {
+    if (!what.exit_status)
+        what.exit_status = about.result.exit_status;
+    tell(finished_task{about.facts.identity, about.facts.id}, std::move(what));
+}
+
+held_task& desk::hold(const claim& by, task_facts what) {
+    held_task& task = tasks_[by.delivery];
     ++counts_[static_cast<std::size_t>(task.is)];
-    task.number = number;
+    task.number = by.delivery;
+    task.channel = by.channel;
+    task.settled_by = by;
+    task.facts = std::move(what);
+    task.facts.identity.queue = channels_[by.channel].queue;
     return task;
 }
 
 void desk::enter(held_task& task, held_task::stage next) {
-    --counts_[static_cast<std::size_t>(task.is)];
+    leave_stage(task);
     ++counts_[static_cast<std::size_t>(next)];
     task.is = next;
+    if (next == held_task::stage::waiting)
+        channels_[task.channel].waiting.push_back(task.number);
+}
+
+void desk::leave_stage(const held_task& task) {
+    --counts_[static_cast<std::size_t>(task.is)];
+    if (auto& row = channels_[task.channel].waiting; task.is == held_task::stage::waiting)
+        row.erase(std::ranges::find(row, task.number));
 }
 
 /// Every input ends here: it may let another task begin.
 void desk::update() {
+    take_turns();
     start_waiting();
-    if (supply_ == supply::open && breaker_.next_at() > now_)
+    if (takes_tasks() && breaker_.next_at() > now_)
         watch(breaker_.next_at());
 }
 
 delivery_number desk::delivered(std::size_t channel, task_facts what, time_point now) {
     now_ = now;
+    hold_passing();
     const delivery_number number = ++last_number_;
-    task_channel& from = channels_[channel];
-    from.unproven.reset();
-    ++from.claim_count;
-    if (pass(number, what))
-        return number;
-    held_task& task = hold(number);
-    task.facts = std::move(what);
     const claim by{.channel = channel, .delivery = number, .since = now};
+    task_channel& from = channels_[channel];
+    ++from.claim_count;
+    while (!from.unproven.empty() && from.unproven.size() + from.claim_count > from.prefetch_count)
+        from.unproven.pop_front();
+    rota_.on_delivery(from.queue);
+    held_task& task = hold(by, std::move(what));
     expected_.on_delivery(task.facts.id, task.facts.identity.attempt);
-    if (from.claim_count > options_.prefetch_count) { // the broker has ignored the prefetch
+    if (from.claim_count > from.prefetch_count) { // the broker has ignored the prefetch
+        task.settled_by.reset();
         settle(by, order::settle::how::requeue);
         drop(task);
-        update();
-        return number;
-    }
-    task.settled_by = by;
-    if (task.facts.delay.time.count() > 0) {
+    } else if (task.facts.delay.time.count() > 0) {
         ++delayed_;
         if (task.facts.delay.may_be_over()) // then it may have begun elsewhere
             task.lost_runs =
                 evidence_.judge(task.facts.told, options_.retries.lost_run_count_max).count;
-        enter(task, held_task::stage::early);
         task.wakes_at = now + task.facts.delay.time;
         delay(task);
     } else {
@@ -126,7 +154,8 @@ void desk::receive(held_task& task) {
     const lost_run_count judged = evidence_.judge(facts.told, options_.retries.lost_run_count_max);
     task.lost_runs = known > 0 ? known : judged.count;
     task.must_be_noted = known == 0 && judged.must_be_noted;
-    waiting_.push_back(task.number);
+    task.waits_since = now_;
+    may_have_lone_task_ |= options_.has_commands && must_run_alone(task.lost_runs);
     watch(task);
 }
 
@@ -161,13 +190,13 @@ bool desk::settle_known(held_task& task) {
     }
     const claim& by = *claimed;
     if (known.what == known_as::finished) {
-        tell({.what = task_event::kind::known_as_done, .task = facts.id});
-        ack(by, {facts.identity, facts.id});
+        tell(task, {.what = task_event::kind::known_as_done});
+        settle(by, order::settle::how::ack, pending_ack{.task = {facts.identity, facts.id}});
         drop(task);
         return true;
     }
     held_task& run = *runs[known.run];
-    tell({.what = task_event::kind::runs_already, .task = run.facts.id});
+    tell(run, {.what = task_event::kind::runs_already});
     if (known.what == known_as::replaced_by_lease) {
         run.may_come_again = false;
         settle(by, order::settle::how::ack);
@@ -178,8 +207,7 @@ bool desk::settle_known(held_task& task) {
     if (known.what == known_as::copy_of_lease)
         end_lease(run, aim::leave);
     run.settled_by = by;
-    enter(task, run.is);
-    --counts_[static_cast<std::size_t>(run.is)];
+    leave_stage(task);
     tasks_.erase(task.number); // its delivery is needed to settle the run
     watch(run);
     return true;
@@ -189,95 +217,47 @@ bool desk::settle_known(held_task& task) {
 
 void desk::start_waiting() {
     make_room();
-    while (!waiting_.empty() && !free_slots_.empty()) {
-        held_task& next = tasks_.at(waiting_.front());
-        if (!breaker_.may_begin(busy_count(), now_) ||
-            (must_run_alone(next.lost_runs) && !is_alone()))
-            return;
-        waiting_.pop_front();
-        if (next.must_be_noted)
-            note_lost_runs(next);
-        else if (may_begin_another())
-            begin(next);
-        else
-            give_back(next, {});
-    }
-}
-
-bool desk::must_run_alone(std::uint64_t lost_runs) const {
-    return lost_runs > 0 && options_.retries.is_worn_out(lost_runs + 1);
-}
-
-/// True if a crash would cost no other task a run: none runs, and none is on its way here or back
-/// to the queue.
-bool desk::is_alone() const {
-    for (std::size_t number = 0; number < channels_.size(); ++number)
-        if (!choice_.is_only(number) && channels_[number].phase < channel_phase::at_rest)
-            return false;
-    return busy_count() == 0 && !is_returning();
-}
-
-/// From its delivery to its end.
-std::optional<std::size_t> desk::channel_of_lone_task() const {
-    if (!options_.has_commands)
-        return std::nullopt;
-    std::optional<std::size_t> waits;
-    for (const auto& [number, each] : tasks_) {
-        if (!must_run_alone(each.lost_runs))
+    while (held_task* const next = next_to_begin()) {
+        if (next->must_be_noted) {
+            note_lost_runs(*next);
             continue;
-        switch (each.is) {
-        case held_task::stage::running:
-        case held_task::stage::copying:
-            if (each.settled_by)
-                return each.settled_by->channel;
-            if (each.lease != 0)
-                return each.resting_channel;
-            break;
-        case held_task::stage::waiting:
-            if (!waits && each.settled_by)
-                waits = each.settled_by->channel;
-            break;
-        case held_task::stage::early:
-        case held_task::stage::returning:
-            break;
         }
-    }
-    return waits;
-}
-
-/// Lets the chosen channels take tasks. The others give back what they have.
-void desk::make_room() {
-    choice_.choose(channel_of_lone_task(), breaker_.is_open(), !waiting_.empty());
-    const bool takes_none = !breaker_.may_begin(busy_count(), now_);
-    for (std::size_t number = 0; number < channels_.size() && takes_tasks(); ++number) {
-        task_channel& each = channels_[number];
-        const channel_state state{each.phase == channel_phase::consuming, each.claim_count > 0,
-                                  takes_none || each.lease_count > 0 ||
-                                      (is_lending_ && number == 0)};
-        if (!choice_.may_take(number, state)) {
-            each.is_told_to_rest = true;
-            if (each.phase < channel_phase::at_rest)
-                give(order::rest{number, each.claim_count >= options_.prefetch_count});
-        } else if (std::exchange(each.is_told_to_rest, false)) {
-            give(order::resume{number});
-        }
-    }
-    for (const delivery_number number : std::exchange(waiting_, {})) {
-        held_task& each = tasks_.at(number);
-        if (each.settled_by && choice_.includes(each.settled_by->channel) && !takes_none)
-            waiting_.push_back(number);
+        std::vector<delivery_number> batch = batch_behind(*next);
+        const std::size_t size = batch.size() + 1;
+        next->slot = slots_.take(next->queue(), size);
+        started_ += size;
+        pace_.on_begin(size, now_);
+        rota_.charge(next->queue(), options_.rate.interval * size);
+        if (options_.retries.is_worn_out(next->lost_runs))
+            fail_worn_out(*next);
         else
-            give_back(each, {});
+            run(*next, std::move(batch));
+        if (is_count_reached())
+            begin_drain(false);
+        if (has_rota() || is_count_reached())
+            make_room();
     }
 }
 
-bool desk::may_begin_another() {
-    if (drain_ > drain_state::surplus || is_count_reached())
-        return false;
-    ++started_;
-    if (is_count_reached())
-        begin_drain(false);
-    return true;
+/// The oldest task that no rule keeps waiting.
+held_task* desk::next_to_begin() {
+    if (count(held_task::stage::waiting) == 0 || slots_.free_count() == 0 ||
+        drain_ > drain_state::surplus || !breaker_.may_begin(busy_count(), now_) ||
+        !is_due(pace_.next_at()))
+        return nullptr;
+    if (held_task* const lone = find_lone_task())
+        return is_alone() ? lone : nullptr;
+    held_task* best = nullptr;
+    for (const task_channel& each : channels_) {
+        if (each.waiting.empty() || (has_rota() && !rota_.has_seat(each.queue)))
+            continue;
+        if (best != nullptr && options_.is_strict && each.queue != best->queue())
+            break;
+        held_task& first = tasks_.at(each.waiting.front());
+        if (is_due(ripe_at(first)) && (best == nullptr || first.number < best->number))
+            best = &first;
+    }
+    return best;
 }
 
 /// The count must outlive this worker: so the task runs when its copy is delivered. If the broker
@@ -285,34 +265,24 @@ bool desk::may_begin_another() {
 void desk::note_lost_runs(held_task& task) {
     tell({.what = task_event::kind::runs_lost,
           .task = task.facts.identity.id,
-          .count = task.lost_runs});
+          .count = task.lost_runs,
+          .from = task.queue()});
     overtaken_.add(task.facts.identity, task.lost_runs);
     give_back(task, std::chrono::milliseconds{0});
 }
 
-void desk::take_slot(held_task& task) {
-    enter(task, held_task::stage::running);
-    task.slot = free_slots_.top();
-    free_slots_.pop();
-}
-
-void desk::begin(held_task& task) {
-    take_slot(task);
-    if (options_.retries.is_worn_out(task.lost_runs)) {
-        task.result = {.what = verdict::failed,
-                       .error = "crash: " + std::to_string(task.lost_runs) +
-                                " runs ended without a result"};
-        return fail(task);
-    }
-    run(task);
-}
-
-void desk::run(held_task& task) {
+void desk::run(held_task& task, std::vector<delivery_number> batch) {
     breaker_.on_begin(busy_count(), now_);
-    task.begun_at = now_;
-    task.has_command = true;
-    give(order::run{task.number, task.slot, task.lost_runs});
-    watch(task);
+    task.leads_batch = !batch.empty();
+    for (std::size_t place = 0; place <= batch.size(); ++place) {
+        held_task& each = place == 0 ? task : tasks_.at(batch[place - 1]);
+        enter(each, held_task::stage::running);
+        each.slot = task.slot;
+        each.run_of = task.number;
+        each.begun_at = now_;
+        watch(each);
+    }
+    give(order::run{task.number, task.slot, task.lost_runs, task.facts.is_again, std::move(batch)});
 }
 
 } // namespace taskwire::tools::desk

@@ -3,13 +3,15 @@
 #include <desk/breaker.hpp>
 #include <desk/channels.hpp>
 #include <desk/crash_evidence.hpp>
+#include <desk/desk_options.hpp>
 #include <desk/expected_tasks.hpp>
 #include <desk/finished_tasks.hpp>
 #include <desk/held_task.hpp>
-#include <desk/ladder.hpp>
 #include <desk/lease_course.hpp>
 #include <desk/overtaken_tasks.hpp>
 #include <desk/recognition.hpp>
+#include <desk/rota.hpp>
+#include <desk/slots.hpp>
 
 #include <array>
 #include <chrono>
@@ -17,32 +19,14 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <limits>
 #include <map>
 #include <optional>
-#include <queue>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace taskwire::tools::desk {
-
-struct desk_options {
-    std::size_t slot_count = 1;
-    std::size_t channel_count = 1;
-    std::size_t prefetch_count = 1; // of each channel
-    /// False: bodies are only passed on, from one channel. Their acknowledgements get no answers,
-    /// and no run fails.
-    bool has_commands = true;
-    ladder retries = {};
-    std::uint64_t failure_count_max = 20; // until the breaker opens; 0: never
-    std::uint64_t task_count_max = std::numeric_limits<std::uint64_t>::max();
-    std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
-    std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
-    bool may_lease = true;       // and create queues for that
-    bool kills_on_loss = false;  // --on-lost kill
-    bool hurries_copies = true;  // when told to end; false: only give_up() ends them
-    bool awaits_retries = false; // it ends when no task is left anywhere
-};
 
 /// How far a worker has come with its end.
 enum class drain_state {
@@ -79,7 +63,13 @@ class desk {
     // in
     /// Returns the number by which orders name the delivery.
     delivery_number delivered(std::size_t channel, task_facts what, time_point now);
+    /// The short way for a body of which nothing is to be said: returns its number, and it is
+    /// written without an order. 0: it has to be delivered().
+    delivery_number pass(std::size_t channel, time_point now);
     void ended(delivery_number task, run_result how, time_point now);
+    /// These bodies have ended well.
+    void written(std::span<const delivery_number> tasks, time_point now);
+    void looked(std::size_t channel, bool is_empty, time_point now);
     void copied(delivery_number task, copy_result how, time_point now);
     /// `is_sent`: the acknowledgement is on its way. `may_be_settled`: false if the broker surely
     /// still has the task.
@@ -96,7 +86,7 @@ class desk {
     std::string channel_overdue(std::size_t channel, time_point now);
     /// `is_void`: its deliveries cannot be acknowledged, and will be delivered again.
     void channel_ended(std::size_t channel, bool is_void, time_point now);
-    void queue_deleted(time_point now);
+    void queue_deleted(std::size_t queue, time_point now);
     void connection_lost(time_point now);
     /// `is_patient`: the broker waits for acknowledgements for as long as the worker wants.
     void connection_open(bool is_patient, time_point now);
@@ -128,10 +118,18 @@ class desk {
     std::size_t late_retry_count(time_point now) const { return expected_.count_late(now); }
     drain_state drained() const { return drain_; }
     std::size_t busy_count() const {
-        return options_.slot_count - free_slots_.size() + passing_.size();
+        return options_.slot_count - slots_.free_count() + passing_.size();
     }
-    /// True if no task is here but those that wait for a slot.
-    bool is_idle() const { return busy_count() == 0 && count(held_task::stage::early) == 0; }
+    /// True if no task is here but those that go back.
+    bool is_idle() const {
+        return passing_.empty() && tasks_.size() == count(held_task::stage::returning);
+    }
+    /// True while the rate keeps it from taking tasks.
+    bool is_throttled() const { return pace_.count_soon(now_) == 0; }
+    /// True if a slot is free, and a channel is to bring a task of that queue.
+    bool awaits_task(std::size_t queue) const;
+    /// When the oldest of the commands that run has begun; `never` if none runs.
+    time_point oldest_begin() const;
     /// How many deliveries were taken as tasks: it changes with each.
     std::uint64_t activity() const { return started_ + delayed_; }
     bool is_count_reached() const { return started_ >= options_.task_count_max; }
@@ -143,12 +141,11 @@ class desk {
     bool is_paused() const { return breaker_.is_open(); }
     /// How many tasks are back in their queue; nothing while one is on its way there.
     std::optional<std::uint64_t> returned_count() const;
-    bool takes_tasks() const { return supply_ == supply::open; }
+    bool takes_tasks() const { return takes_tasks_; }
+    const desk_options& options() const { return options_; }
     std::vector<std::string> running_ids() const;
 
   private:
-    /// Whether more tasks may come.
-    enum class supply { open, cancelled, deleted };
     /// What a worker wants of a lease.
     enum class aim { hold, leave, end };
     struct kept_lease {
@@ -169,39 +166,65 @@ class desk {
     struct pending_ack {
         enum class purpose { finished, leased, returned };
         purpose is = purpose::finished;
-        std::size_t channel = 0;
         finished_task task = {};
         std::uint64_t lease = 0;
+        std::size_t channel = 0;
     };
 
     // desk.cpp: from a delivery to its run
-    held_task& hold(delivery_number number);
-    void take_slot(held_task& task);
+    held_task& hold(const claim& by, task_facts what);
     void receive(held_task& task);
     bool settle_known(held_task& task);
     std::vector<running_task> describe_runs(std::vector<held_task*>& runs);
     void start_waiting();
-    bool must_run_alone(std::uint64_t lost_runs) const;
-    bool is_alone() const;
-    bool is_returning() const { return count(held_task::stage::returning) + unproven_returns_ > 0; }
-    std::optional<std::size_t> channel_of_lone_task() const;
-    void make_room();
-    bool may_begin_another();
-    void begin(held_task& task);
-    void run(held_task& task);
+    held_task* next_to_begin();
+    void run(held_task& task, std::vector<delivery_number> batch = {});
     void note_lost_runs(held_task& task);
     void delay(held_task& task);
     /// The end of each input.
     void update();
     void enter(held_task& task, held_task::stage next);
+    void leave_stage(const held_task& task);
     std::size_t count(held_task::stage of) const { return counts_[static_cast<std::size_t>(of)]; }
+
+    bool is_returning() const { return count(held_task::stage::returning) + unproven_returns_ > 0; }
+
+    // desk_channels.cpp: which channels take tasks
+    void make_room();
+    void direct(std::size_t channel, bool must_rest);
+    void rest(std::size_t channel);
+    void give_back_waiting(const task_channel& from, const held_task* but);
+    bool must_run_alone(std::uint64_t lost_runs) const;
+    held_task* find_lone_task();
+    bool is_alone() const;
+    bool has_rota() const { return takes_tasks() && options_.needs_rota(); }
+    std::vector<queue_load> loads() const;
+    std::size_t seat_count(std::size_t free_count) const;
+    void pass_slot_on(const held_task& task);
+    void look_around();
+
+    // desk_batches.cpp
+    bool may_share_run(const held_task& task) const;
+    time_point ripe_at(const held_task& task) const;
+    std::vector<delivery_number> batch_behind(const held_task& first) const;
+    void end_batch(const held_task& first, const run_result& how);
+    void take_turns();
 
     // desk_ends.cpp: from the end of a run to its settlement
     void start_later(held_task& task);
     void await_stop(held_task& task);
     void end_with_worker(held_task& task);
-    void ask_for_end(const std::string& id, const std::string& why);
+    void ask_for_end(const held_task& task, const std::string& why);
+    void abandon(held_task& task, task_fate as);
+    void finish(held_task& task, task_end how);
+    void heed(const task_end& how);
+    void settle(const claim& by, order::settle::how how, std::optional<pending_ack> awaited = {});
+    task_fate end_unclaimed(held_task& task, task_fate how);
+    bool remember(const finished_task& task, bool may_be_settled = true);
+
+    // desk_copies.cpp
     void fail(held_task& task);
+    void fail_worn_out(held_task& task);
     void start_copy(held_task& task, order::copy what, time_point tried_until = never,
                     time_point awaited_until = never);
     void order_copy(const held_task& task);
@@ -210,16 +233,8 @@ class desk {
     void end_copies();
     void give_back(held_task& task, std::optional<std::chrono::milliseconds> ran_for);
     void end_return(held_task& task, bool is_copied);
-    void abandon(held_task& task, task_fate as);
-    void finish(held_task& task, task_end how);
-    void heed(const task_end& how);
-    task_fate settle(held_task& task, task_fate how);
-    task_fate settle_leased(held_task& task, task_fate how);
-    void ack(const claim& by, finished_task task);
-    bool remember(const finished_task& task, bool may_be_settled = true);
 
     // desk_losses.cpp: claims, channels and connections
-    void settle(const claim& by, order::settle::how how, std::optional<pending_ack> awaited = {});
     void void_claim(held_task& task);
     template <class Condition, class Function>
     void void_claims(Condition are, Function then);
@@ -239,9 +254,7 @@ class desk {
         return result;
     }
 
-    // desk_passing.cpp: false if the body must take the long way
-    bool pass(delivery_number number, const task_facts& what);
-    bool end_passing(delivery_number number, verdict how);
+    // desk_passing.cpp
     void hold_passing();
 
     // desk_leases.cpp
@@ -259,6 +272,8 @@ class desk {
     time_point overdue_soon(const held_task& task) const;
     void watch(time_point due) { next_at_ = std::min(next_at_, due); }
     void watch(const held_task& task) { watch(due_of(task)); }
+    /// If not, the desk will look again then.
+    bool is_due(time_point when);
     void wake(held_task& task);
     void retry_removals();
 
@@ -267,8 +282,8 @@ class desk {
         orders_.emplace_back(std::forward<Order>(what));
     }
     void tell(task_event&& what) { give(order::tell{std::move(what)}); }
-
-    using lowest_first = std::priority_queue<std::size_t, std::vector<std::size_t>, std::greater<>>;
+    void tell(const finished_task& about, task_event&& what);
+    void tell(const held_task& about, task_event&& what);
 
     desk_options options_;
     time_point now_ = {};
@@ -278,12 +293,17 @@ class desk {
 
     std::map<delivery_number, held_task> tasks_;
     delivery_number last_number_ = 0;
-    std::deque<delivery_number> waiting_; // for a slot
     std::deque<claim> passing_;
-    lowest_first free_slots_;
+    slots slots_;
+    std::map<std::size_t, std::deque<delivery_number>> turns_;    // by slot; see take_turns
     std::array<std::size_t, held_task::stage_count> counts_ = {}; // by stage
     std::vector<task_channel> channels_;
     channel_choice choice_;
+    rota rota_;
+    pace pace_;
+    std::set<std::size_t> deleted_queues_;
+    bool is_wary_ = false; // tasks have failed or crashed: a channel takes one at a time
+    bool may_have_lone_task_ = false;
     bool is_lending_ = false;
 
     std::map<delivery_number, pending_ack> acks_;
@@ -299,7 +319,7 @@ class desk {
     crash_evidence evidence_;
     breaker breaker_;
 
-    supply supply_ = supply::open;
+    bool takes_tasks_ = true;
     drain_state drain_ = drain_state::none;
     std::optional<time_point> stopped_at_;
     bool may_copy_ = true;

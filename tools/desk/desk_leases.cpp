@@ -13,9 +13,8 @@ constexpr std::chrono::seconds removal_pause{1};
 
 /// The broker would take the task back: a queue of its own keeps a copy instead.
 void desk::on_long_task(held_task& task, claim& by) {
-    tell({.what = options_.may_lease ? task_event::kind::leased : task_event::kind::overdue,
-          .task = task.facts.id,
-          .time = task.ran_for(now_).value_or(std::chrono::milliseconds{0})});
+    tell(task, {.what = options_.may_lease ? task_event::kind::leased : task_event::kind::overdue,
+                .time = task.ran_for(now_).value_or(std::chrono::milliseconds{0})});
     if (!options_.may_lease) {
         by.is_told = true;
         return;
@@ -51,7 +50,7 @@ void desk::advance(std::uint64_t number) {
         return watch(each.course.next_at());
     end_lease(task, aim::leave);
     if (!task.settled_by) {
-        tell({.what = task_event::kind::lease_lost, .task = task.facts.id});
+        tell(task, {.what = task_event::kind::lease_lost});
         on_claim_lost(task);
     }
 }
@@ -63,9 +62,7 @@ void desk::leased(std::uint64_t number, const lease_answer& says, time_point now
     each.course.answer(says, now);
     if (each.wants == aim::hold && each.course.held_in() != before) {
         held_task& task = tasks_.at(each.task);
-        tell({.what = task_event::kind::lease_held,
-              .task = task.facts.id,
-              .queue = each.course.held_in()});
+        tell(task, {.what = task_event::kind::lease_held, .queue = each.course.held_in()});
         if (before.empty())
             replace_delivery(task);
     }
@@ -79,8 +76,7 @@ void desk::replace_delivery(held_task& task) {
     if (!by)
         return;
     settle(*by, order::settle::how::ack,
-           pending_ack{
-               .is = pending_ack::purpose::leased, .channel = by->channel, .lease = task.lease});
+           pending_ack{.is = pending_ack::purpose::leased, .lease = task.lease});
 }
 
 /// The acknowledgement of the original is on its way, or cannot be sent: then the broker delivers
@@ -105,8 +101,8 @@ void desk::on_sole(std::uint64_t lease, bool is_certain) {
         return;
     held_task& task = tasks_.at(found->second.task);
     task.may_come_again = !is_certain;
-    tell({.what = is_certain ? task_event::kind::lease_sole : task_event::kind::lease_doubtful,
-          .task = task.facts.id,
+    tell(task,
+         {.what = is_certain ? task_event::kind::lease_sole : task_event::kind::lease_doubtful,
           .queue = found->second.course.held_in()});
 }
 
@@ -157,7 +153,7 @@ void desk::removed(const std::string& queue, removal how, const std::string& why
     if (how == removal::done)
         return;
     if (const auto task = std::exchange(each.finished, std::nullopt); task && !remember(*task))
-        tell({.what = task_event::kind::ack_lost, .task = task->id});
+        tell(*task, {.what = task_event::kind::ack_lost});
     if (how == removal::refused || now >= each.tried_until)
         return tell({.what = task_event::kind::lease_left, .error = why, .queue = queue});
     each.is_under_way = false;

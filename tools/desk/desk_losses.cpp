@@ -7,17 +7,6 @@ namespace taskwire::tools::desk {
 
 // --- acknowledgements
 
-void desk::settle(const claim& by, order::settle::how how, std::optional<pending_ack> awaited) {
-    --channels_[by.channel].claim_count;
-    const bool is_answered = awaited && awaited->is != pending_ack::purpose::returned;
-    const bool is_proven = awaited && awaited->is != pending_ack::purpose::finished;
-    if (awaited)
-        acks_.emplace(by.delivery, *std::move(awaited));
-    give(order::settle{by.delivery, how, is_answered, is_proven});
-    if (!tasks_.contains(by.delivery))
-        give(order::forget{by.delivery});
-}
-
 void desk::settled(delivery_number which, bool is_sent, bool may_be_settled, time_point now) {
     now_ = now;
     const auto found = acks_.find(which);
@@ -30,9 +19,9 @@ void desk::settled(delivery_number which, bool is_sent, bool may_be_settled, tim
     const pending_ack what = std::move(found->second);
     acks_.erase(found);
     if (is_sent)
-        channels_[what.channel].unproven = what.task.identity;
+        channels_[what.channel].unproven.push_back(what.task.identity);
     else if (!remember(what.task, may_be_settled))
-        tell({.what = task_event::kind::ack_lost, .task = what.task.id});
+        tell(what.task, {.what = task_event::kind::ack_lost});
     update();
 }
 
@@ -54,9 +43,9 @@ std::optional<std::uint64_t> desk::returned_count() const {
 
 /// An ack that was sent last may have come too late.
 void desk::remember_unproven(task_channel& of) {
-    const auto task = std::exchange(of.unproven, std::nullopt);
-    if (task && task->is_certain())
-        finished_.add(*task, now_);
+    for (const task_identity& task : std::exchange(of.unproven, {}))
+        if (task.is_certain())
+            finished_.add(task, now_);
 }
 
 // --- claims
@@ -76,8 +65,7 @@ void desk::drop(held_task& task) {
     void_claim(task);
     if (task.attempts.is_under_way())
         give(order::drop_copy{task.number});
-    std::erase(waiting_, task.number);
-    --counts_[static_cast<std::size_t>(task.is)];
+    leave_stage(task);
     const delivery_number number = task.number;
     tasks_.erase(number);
     give(order::forget{number});
@@ -109,14 +97,13 @@ void desk::void_claims_of(std::size_t channel) {
 
 /// The broker delivers the task again, though it runs here.
 void desk::on_claim_lost(held_task& task) {
-    if (task.abandoned_as || supply_ == supply::deleted)
+    if (task.abandoned_as || deleted_queues_.contains(task.queue()))
         return;
     if (!options_.kills_on_loss && task.facts.identity.is_certain())
         return;
     if (options_.has_commands)
-        tell({.what = options_.kills_on_loss ? task_event::kind::killed_on_loss
-                                             : task_event::kind::killed_unrecognizable,
-              .task = task.facts.id});
+        tell(task, {.what = options_.kills_on_loss ? task_event::kind::killed_on_loss
+                                                   : task_event::kind::killed_unrecognizable});
     abandon(task, task_fate::redelivered);
 }
 
@@ -132,7 +119,7 @@ std::string desk::channel_overdue(std::size_t channel, time_point now) {
     now_ = now;
     std::string id;
     for (const auto& [number, each] : tasks_) {
-        if (each.has_command && each.settled_by && each.settled_by->channel == channel) {
+        if (each.has_command() && each.settled_by && each.settled_by->channel == channel) {
             id = each.facts.id;
             overtaken_.add(each.facts.identity, each.lost_runs + 1);
         }
@@ -152,10 +139,12 @@ void desk::channel_ended(std::size_t channel, bool is_void, time_point now) {
 }
 
 /// Nobody else can get the tasks, so those that run may finish.
-void desk::queue_deleted(time_point now) {
+void desk::queue_deleted(std::size_t queue, time_point now) {
     now_ = now;
-    supply_ = supply::deleted;
-    void_claims([](const claim&) { return true; }, [](held_task&) {});
+    takes_tasks_ = false;
+    deleted_queues_.insert(queue);
+    void_claims([&](const claim& by) { return channels_[by.channel].queue == queue; },
+                [](held_task&) {});
     update();
 }
 
@@ -173,13 +162,15 @@ void desk::connection_open(bool is_patient, time_point now) {
     now_ = now;
     is_broker_patient_ = is_patient;
     finished_.on_reconnected(now);
+    rota_.doubt_all();
     for (const auto& [number, each] : tasks_)
         watch(each);
+    update();
 }
 
 void desk::connection_ended(time_point now) {
     now_ = now;
-    supply_ = std::max(supply_, supply::cancelled);
+    takes_tasks_ = false;
     for (task_channel& each : channels_)
         each.phase = channel_phase::ended;
     void_claims([](const claim&) { return true; }, [](held_task&) {});
@@ -194,7 +185,7 @@ void desk::stop(time_point now) {
     stopped_at_ = now;
     begin_drain(false);
     for (const delivery_number number : find([](const held_task& each) {
-             return each.is == held_task::stage::running && !each.has_command;
+             return each.is == held_task::stage::running && !each.has_command();
          })) {
         held_task& each = tasks_.at(number);
         each.result.died_of_stop ? end_with_worker(each) : finish(each, {task_fate::handed_back});
@@ -219,11 +210,8 @@ void desk::begin_drain(bool with_surplus) {
     const auto wanted = with_surplus ? drain_state::surplus : drain_state::strict;
     if (std::exchange(drain_, std::max(drain_, wanted)) != drain_state::none)
         return;
-    supply_ = std::max(supply_, supply::cancelled);
+    takes_tasks_ = false;
     give(order::cancel{});
-    if (!with_surplus)
-        for (const delivery_number each : std::exchange(waiting_, {}))
-            give_back(tasks_.at(each), {});
     for (const delivery_number number :
          find([](const held_task& each) { return each.is == held_task::stage::early; })) {
         held_task& each = tasks_.at(number);
@@ -259,6 +247,14 @@ bool desk::is_at_end() const {
     return tasks_.empty() && passing_.empty() && unproven_returns_ == 0 &&
            std::all_of(channels_.begin(), channels_.end(),
                        [](const task_channel& each) { return each.phase == channel_phase::ended; });
+}
+
+time_point desk::oldest_begin() const {
+    time_point result = passing_.empty() ? never : passing_.front().since;
+    for (const auto& [number, each] : tasks_)
+        if (each.has_command())
+            result = std::min(result, each.begun_at.value_or(never));
+    return result;
 }
 
 std::vector<std::string> desk::running_ids() const {

@@ -4,43 +4,53 @@
 
 namespace taskwire::tools::desk {
 
-bool desk::pass(delivery_number number, const task_facts& what) {
-    const bool is_plain = !what.is_again && what.told.noted == 0 && what.delay.time.count() <= 0;
-    const bool may_begin = takes_tasks() && waiting_.empty() &&
-                           busy_count() < options_.slot_count &&
-                           channels_.front().claim_count <= options_.prefetch_count &&
-                           started_ + 1 < options_.task_count_max;
-    if (options_.has_commands || !is_plain || !may_begin)
-        return false;
-    evidence_.judge(what.told, options_.retries.lost_run_count_max);
+delivery_number desk::pass(std::size_t channel, time_point now) {
+    task_channel& from = channels_[channel];
+    const bool may_begin = takes_tasks() && count(held_task::stage::waiting) == 0 &&
+                           busy_count() < options_.slot_count && !from.is_full() &&
+                           started_ + 1 < options_.task_count_max && pace_.next_at() <= now;
+    if (options_.has_commands || has_rota() || !may_begin)
+        return 0;
+    evidence_.judge({}, options_.retries.lost_run_count_max);
+    pace_.on_begin(1, now);
     ++started_;
-    passing_.push_back({.delivery = number, .since = now_});
-    give(order::run{number});
-    return true;
+    ++from.claim_count;
+    passing_.push_back({.channel = channel, .delivery = ++last_number_, .since = now});
+    return last_number_;
 }
 
-bool desk::end_passing(delivery_number number, verdict how) {
-    if (passing_.empty() || number < passing_.front().delivery)
-        return false;
-    if (number > passing_.front().delivery || how != verdict::done) {
-        hold_passing();
-        return false;
+void desk::written(std::span<const delivery_number> tasks, time_point now) {
+    now_ = now;
+    while (!tasks.empty()) {
+        // A row of them from one channel needs one order.
+        const claim first = passing_.empty() ? claim{} : passing_.front();
+        std::size_t size = 0;
+        while (size < tasks.size() && !passing_.empty() &&
+               passing_.front().delivery == tasks[size] &&
+               passing_.front().channel == first.channel) {
+            passing_.pop_front();
+            ++size;
+        }
+        if (size == 0) {
+            ended(tasks[size++], {}, now);
+        } else {
+            task_channel& from = channels_[first.channel];
+            from.claim_count -= size;
+            give(order::settle_row{first.delivery, size});
+            tell({.what = task_event::kind::written, .count = size, .from = from.queue});
+        }
+        tasks = tasks.subspan(size);
     }
-    settle(passing_.front(), order::settle::how::ack);
-    passing_.pop_front();
-    tell({.what = task_event::kind::over});
-    if (passing_.empty())
-        update();
-    return true;
+    update();
 }
 
 void desk::hold_passing() {
     for (const claim& each : passing_) {
-        held_task& task = hold(each.delivery);
-        task.settled_by = each;
+        held_task& task = hold(each, {});
         task.begun_at = each.since;
-        task.has_command = true;
-        take_slot(task);
+        task.run_of = task.number;
+        task.slot = slots_.take(task.queue(), 1);
+        enter(task, held_task::stage::running);
     }
     passing_.clear();
 }

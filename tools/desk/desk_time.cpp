@@ -36,6 +36,12 @@ time_point desk::due_of(const held_task& task) const {
     return due;
 }
 
+bool desk::is_due(time_point when) {
+    if (when > now_)
+        watch(when);
+    return when <= now_;
+}
+
 void desk::on_deadline(time_point now) {
     now_ = now;
     next_at_ = never;
@@ -53,7 +59,7 @@ void desk::on_deadline(time_point now) {
 
 void desk::wake(held_task& task) {
     if (task.has_slot() && task.settled_by && overdue_soon(task) <= now_) {
-        const bool has_begun = task.has_command || task.is == held_task::stage::copying;
+        const bool has_begun = task.has_command() || task.is == held_task::stage::copying;
         return has_begun ? on_long_task(task, *task.settled_by)
                          : finish(task, {task_fate::handed_back}); // it cannot be started
     }
@@ -79,7 +85,6 @@ void desk::wake(held_task& task) {
         task.attempts.begin_next();
         return order_copy(task);
     case held_task::stage::waiting: // the broker would count that as a lost run
-        std::erase(waiting_, task.number);
         return give_back(task, {});
     }
 }

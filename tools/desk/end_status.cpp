@@ -13,7 +13,7 @@ void end_status::on_event(const task_event& what, const desk& at) {
     if (what.what != task_event::kind::over)
         return;
     const task_fate fate = what.end.fate;
-    if (is_batch_ && fate == task_fate::failed)
+    if (has_goal_ && fate == task_fate::failed)
         has_failed_ = true;
     const bool is_left = fate == task_fate::redelivered || fate == task_fate::handed_back;
     if (is_left && at.drained() != drain_state::none) // this worker will not finish it
@@ -34,7 +34,7 @@ int end_status::value(const desk& at) const {
         return *by_signal_;
     if (fault_)
         return *fault_;
-    if (is_batch_ && is_signalled_ && !is_end_reached_ && !at.is_count_reached())
+    if (has_goal_ && is_signalled_ && !is_end_reached_ && !at.is_count_reached())
         return status_try_later;
     return has_failed_ || at.is_paused() ? EXIT_FAILURE : EXIT_SUCCESS;
 }

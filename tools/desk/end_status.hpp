@@ -14,8 +14,8 @@ class desk;
 /// *Thread safety*: none.
 class end_status {
   public:
-    /// `is_batch`: the run has an end that somebody waits for.
-    explicit end_status(bool is_batch) : is_batch_(is_batch) {}
+    /// `has_goal`: the run has an end that somebody waits for.
+    explicit end_status(bool has_goal) : has_goal_(has_goal) {}
 
     void on_event(const task_event& what, const desk& at);
     /// Returns true if it is the first.
@@ -33,7 +33,7 @@ class end_status {
   private:
     std::optional<int> by_signal_;
     std::optional<int> fault_;
-    bool is_batch_;
+    bool has_goal_;
     bool is_signalled_ = false;
     bool is_end_reached_ = false;
     bool has_failed_ = false;

@@ -17,6 +17,7 @@ struct task_identity {
     std::size_t body_size = 0;
     std::size_t body_hash = 0;
     std::uint64_t attempt = 1; // the next attempt comes as a copy, which is not done yet
+    std::size_t queue = 0;     // an exchange may give the same message to several
     friend bool operator==(const task_identity&, const task_identity&) = default;
 
     /// Without an id a task cannot be recognized: others may have the same body.

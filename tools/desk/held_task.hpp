@@ -41,7 +41,9 @@ struct held_task {
 
     delivery_number number = 0;
     task_facts facts = {};
-    stage is = stage::waiting;
+    stage is = stage::early;
+    std::size_t channel = 0; // that has brought it
+    time_point waits_since = {};
 
     // who settles it: its delivery, once that is replaced a lease, or nobody
     std::optional<claim> settled_by = {};
@@ -55,7 +57,10 @@ struct held_task {
     bool must_be_noted = false;  // see lost_run_count
 
     std::size_t slot = 0;
-    bool has_command = false; // that runs: desk::ended will follow
+    /// While its command runs: the task for which desk::ended will follow, the first of its batch.
+    delivery_number run_of = 0;
+    bool leads_batch = false;
+    bool is_terminated = false; // its command was told to end
     std::optional<time_point> begun_at = {};
     std::optional<task_fate> abandoned_as = {};
     run_result result = {};
@@ -67,6 +72,12 @@ struct held_task {
     order::copy copy = {}; // the present one
     copy_attempts attempts = {};
 
+    std::size_t queue() const { return facts.identity.queue; }
+    bool has_command() const { return run_of != 0; }
+    /// The channel that takes no other task in its place; none if nobody settles it.
+    std::optional<std::size_t> bound_channel() const {
+        return settled_by ? settled_by->channel : resting_channel;
+    }
     bool is_leased() const { return lease != 0 && !settled_by; }
     /// Since its command began; nothing if that never happened.
     std::optional<std::chrono::milliseconds> ran_for(time_point now) const {

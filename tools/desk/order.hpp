@@ -20,6 +20,8 @@ struct run {
     delivery_number task = 0;
     std::size_t slot = 0;
     std::uint64_t lost_runs = 0;
+    bool is_again = false;                   // it may have begun to run before
+    std::vector<delivery_number> batch = {}; // further tasks for the same command
 };
 /// Terminate the command of a task; desk::ended must follow, whatever it says.
 struct terminate {
@@ -35,6 +37,12 @@ struct settle {
     /// desk::proven must follow: when the channel has answered a later method, or has closed.
     bool is_proven = false;
 };
+/// Acknowledge and forget so many deliveries of one channel, whose numbers follow each other.
+struct settle_row {
+    delivery_number first = 0;
+    std::size_t count = 0;
+};
+
 /// Neither the delivery nor its message is needed any longer.
 struct forget {
     delivery_number delivery = 0;
@@ -69,6 +77,12 @@ struct rest {
 };
 struct resume {
     std::size_t channel = 0;
+    std::size_t prefetch_count = 1;
+};
+
+/// Ask on a channel whether its queue is empty; desk::looked must follow.
+struct look {
+    std::size_t channel = 0;
 };
 /// Take no more tasks from any channel; those in flight still come.
 struct cancel {};
@@ -99,8 +113,9 @@ struct tell {
 
 namespace taskwire::tools::desk {
 
-using any_order = std::variant<order::run, order::terminate, order::settle, order::forget,
-                               order::copy, order::drop_copy, order::rest, order::resume,
-                               order::cancel, order::lease, order::remove, order::tell>;
+using any_order =
+    std::variant<order::run, order::terminate, order::settle, order::forget, order::copy,
+                 order::drop_copy, order::rest, order::resume, order::cancel, order::lease,
+                 order::remove, order::tell, order::look, order::settle_row>;
 
 } // namespace taskwire::tools::desk

@@ -1,8 +1,12 @@
 #pragma once
 
+#include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <string_view>
 
 namespace taskwire::tools::desk {
 
@@ -15,6 +19,10 @@ enum class task_fate {
     redelivered, // its channel has closed, so the broker delivers it again
     deleted,     // not finished, and its queue was deleted
 };
+
+/// As logs and metrics call them.
+inline constexpr std::array<std::string_view, 6> task_fate_names{
+    "done", "retried", "failed", "handed_back", "redelivered", "deleted"};
 
 struct task_end {
     task_fate fate = task_fate::done;
@@ -29,10 +37,13 @@ struct task_end {
 struct task_event {
     enum class kind {
         over,    // `end` tells how; all other events come before it
-        begun,   // attempt `count`
+        begun,   // its `attempt`
+        written, // `count` bodies are done; they have no other event
+        printed, // `error`: a line of its command on stderr
         noticed, // `error`: something about its command, which runs on
 
         // a run that has not succeeded
+        batch_failed,      // `error`; its `count` tasks run alone
         not_started,       // `error`; tried again in `time`
         ended_with_worker, // `error`: the signal was for both
         retried,           // `error`; attempt `count` in `time`
@@ -77,6 +88,9 @@ struct task_event {
     std::chrono::milliseconds time{0};
     task_end end = {};
     std::string remedy = {};
+    std::optional<std::size_t> from = {}; // the number of the task's queue
+    std::uint64_t attempt = 0;            // 0: unknown
+    std::optional<int> exit_status = {};
 };
 
 } // namespace taskwire::tools::desk

@@ -24,6 +24,7 @@ struct task_facts {
     bool is_again = false;  // it may have begun to run before
     std::string lease = {}; // the queue of the lease that it has come back from, if there is one
     delay_left delay = {};
+    bool fits_batch = true; // its body can be told from the others
 };
 
 } // namespace taskwire::tools::desk

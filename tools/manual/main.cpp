@@ -2,6 +2,7 @@
 #include "manual.hpp"
 
 #include <bench/options.hpp>
+#include <check/run.hpp>
 #include <cli/help.hpp>
 #include <cli/program.hpp>
 #include <failed/options.hpp>
@@ -36,10 +37,10 @@ std::string defaults_of(const command_table& table) {
 }
 
 int save_all(const std::vector<std::string>& /*arguments*/) {
-    const std::vector<program> all{
-        {producer::manual_table()},
-        {worker::manual_table(), failed::manual_table(), topology::manual_table()},
-        {bench::manual_table()}};
+    const std::vector<program> all{{producer::manual_table()},
+                                   {worker::manual_table(), failed::manual_table(),
+                                    topology::manual_table(), checking::manual_table()},
+                                   {bench::manual_table()}};
     std::vector<std::string> pages;
     for (const program& tool : all)
         for (const command_table& table : tool)

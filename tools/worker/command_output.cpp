@@ -16,7 +16,8 @@ command_output::command_output(const strand& executor, output& out, redrawn_line
                   }),
                   asio::steady_timer(executor)} {}
 
-std::shared_ptr<command_output::part> command_output::open(std::function<void()> read_on) {
+std::shared_ptr<command_output::part> command_output::open(std::function<void()> read_on,
+                                                           output_shape out, output_shape err) {
     const auto opened = std::make_shared<part>(*this, std::move(read_on));
     const auto on_turn = [weak = std::weak_ptr(opened)] { // its last lines may wait for longer
         if (const auto found = weak.lock())
@@ -24,6 +25,8 @@ std::shared_ptr<command_output::part> command_output::open(std::function<void()>
     };
     opened->out_ = std::make_shared<line_merger::source>(on_turn);
     opened->err_ = std::make_shared<line_merger::source>(on_turn);
+    opened->out_shape_ = std::move(out);
+    opened->err_shape_ = std::move(err);
     return opened;
 }
 
@@ -64,6 +67,12 @@ bool command_output::part::may_take(output_stream which) {
 }
 
 void command_output::part::take(output_stream which, std::string_view bytes) {
+    feed(which, (which == output_stream::standard_output ? out_shape_ : err_shape_).take(bytes));
+}
+
+void command_output::part::feed(output_stream which, std::string_view bytes) {
+    if (bytes.empty())
+        return;
     merged_stream& to = all_.of(which);
     const auto& from = which == output_stream::standard_output ? out_ : err_;
     to.lines.feed(from, bytes);
@@ -71,7 +80,12 @@ void command_output::part::take(output_stream which, std::string_view bytes) {
 }
 
 void command_output::part::end() {
+    feed(output_stream::standard_output, out_shape_.end());
     all_.merged_out_.lines.end(out_);
+    if (const std::string_view rest = err_shape_.end(); !rest.empty()) {
+        all_.out_.flush(); // on a terminal the two streams of a group stay together
+        feed(output_stream::standard_error, rest);
+    }
     all_.merged_err_.lines.end(err_);
     all_.watch(all_.merged_out_, true);
     all_.watch(all_.merged_err_, true);

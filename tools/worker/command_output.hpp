@@ -4,6 +4,7 @@
 #include <io/output.hpp>
 #include <process/child.hpp>
 #include <process/line_merger.hpp>
+#include <worker/output_shape.hpp>
 
 #include <taskwire/asio.hpp>
 
@@ -47,6 +48,7 @@ class command_output {
       private:
         friend class command_output;
 
+        void feed(output_stream which, std::string_view bytes);
         void on_turn();
 
         command_output& all_;
@@ -54,6 +56,8 @@ class command_output {
         std::function<void()> written_; // called after its turn
         line_merger::source_ptr out_;
         line_merger::source_ptr err_;
+        output_shape out_shape_;
+        output_shape err_shape_;
         bool awaits_room_ = false;
     };
 
@@ -61,7 +65,8 @@ class command_output {
     command_output(const strand& executor, output& out, redrawn_line& err,
                    std::chrono::milliseconds pause_max = std::chrono::seconds{2});
 
-    std::shared_ptr<part> open(std::function<void()> read_on);
+    std::shared_ptr<part> open(std::function<void()> read_on, output_shape out = output_shape(),
+                               output_shape err = output_shape());
 
   private:
     /// One of our two streams.

@@ -3,6 +3,7 @@
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
+#include <worker/supply_options.hpp>
 #include <worker/task.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -24,95 +25,63 @@ constexpr std::chrono::seconds leases_end_time_max{5};
 /// How long the broker has to wait with a body for stdout while there is no room.
 constexpr std::chrono::seconds hold_time_max{10};
 
+/// What a connection may have read before it stops, meanwhile.
+constexpr std::size_t waiting_bytes_max = std::size_t{1} << 20U;
 /// Until a channel that is lent takes no more tasks, or takes them again.
 constexpr std::chrono::seconds lending_time_max{5};
 /// The broker counts a channel for a moment longer than it is open.
 constexpr std::chrono::milliseconds count_lag{200};
 
-desk::desk_options make_desk_options(const worker_options& from) {
-    desk::desk_options result;
-    result.has_commands = !from.command.empty();
-    result.slot_count = result.has_commands ? from.jobs : from.prefetch_count;
-    result.channel_count = result.has_commands ? from.jobs : 1;
-    result.prefetch_count = result.has_commands ? 1 : from.prefetch_count;
-    result.retries = from.retries;
-    result.failure_count_max = from.failure_count_max;
-    result.task_count_max = from.task_count_max.value_or(result.task_count_max);
-    result.ack_deadline = from.ack_deadline;
-    result.lease_time = from.lease_time;
-    result.may_lease = !from.shared.must_exist;
-    result.kills_on_loss = from.kills_on_lost;
-    result.hurries_copies = !from.drain_timeout;
-    result.awaits_retries = from.exit_when_empty;
-    return result;
-}
-
 } // namespace
 
-crew::crew(const strand& executor, const run_tools& tools, carrier& by, parking& copies,
-           handlers tell)
+crew::crew(const strand& executor, const run_tools& tools, carrier& by, uuid_source& ids,
+           work_queues& queues, handlers tell)
     : strand_(executor),
       tools_(tools),
       by_(by),
-      copies_to_(copies),
+      queues_(queues),
       tell_(std::move(tell)),
-      leasing_(by, ids_, tools.options.queue, tools.options.lease_time, tools.say),
-      bodies_(tools.out, tools.options.null_terminated ? '\0' : '\n',
-              [this](const std::vector<desk::delivery_number>& written) {
-                  const auto now = clock::now();
-                  for (const desk::delivery_number each : written)
-                      desk_.ended(each, {}, now);
-                  carry_out();
-              }),
+      ids_(ids),
+      bodies_(tools.out, tools.options.terminator(),
+              [this](const auto& written) { this->tell(&desk::desk::written, written); }),
       desk_(make_desk_options(tools.options)),
       timer_(executor),
       changed_(executor) {
-    const std::size_t count = make_desk_options(tools.options).channel_count;
-    are_open_.resize(count);
-    for (std::size_t number = 0; number < count; ++number) {
-        intake::handlers told;
-        told.on_delivery = [this, number](delivery task) { on_delivery(number, std::move(task)); };
-        told.on_overdue = [this, number](const error& why) { on_overdue(number, why); };
-        told.on_away = tell_.on_away;
-        told.on_back = tell_.on_back;
-        told.on_phase = [this, number](desk::channel_phase phase) {
-            this->tell(&desk::desk::channel_is, number, phase);
-        };
-        told.returned_count = [this] { return desk_.returned_count(); };
-        told.on_end = [this, number](const error& why) { on_channel_end(number, why); };
-        if (tools.options.command.empty())
-            told.room = [this] {
-                return taken_bytes_ < taken_bytes_max ? asio::awaitable<void>{} : await_room();
-            };
-        intakes_.push_back(
-            std::make_unique<intake>(strand_, tools.options.when_cancelled, std::move(told)));
-    }
+    const std::chrono::milliseconds longest = longest_task;
+    for (work_queue& each : queues)
+        if (desk_.options().has_commands)
+            each.consumer_arguments.append("x-consumer-timeout", std::int64_t{longest.count()});
+    for (std::size_t channel = 0; channel < desk_.options().channel_count; ++channel)
+        add_intake(channel);
 }
 
-/// Older versions ignore the argument; but the next connection may lead to a newer one. There
-/// classic queues refuse it, and do not need it: they wait for ever.
-asio::awaitable<void> crew::open(client on) {
+void crew::add_intake(std::size_t channel) {
+    const desk::desk_options& rules = desk_.options();
+    work_queue& queue = queues_[rules.queue_of(channel)];
+    consumer_options how{.prefetch_count =
+                             static_cast<std::uint16_t>(rules.prefetch_of(rules.queue_of(channel))),
+                         .on_cancel = tools_.options.when_cancelled};
+    if (!rules.has_commands) {
+        how.on_overflow = on_overflow::stop_reading;
+        how.delivery_bytes_max = waiting_bytes_max;
+        rooms_.emplace_back(strand_);
+    }
+    intake::handlers told{
+        .on_overdue = [this, channel](const error& why) { on_overdue(channel, why); },
+        .on_away = [this, &queue](const error& refusal) { tell_.on_away(queue, refusal); },
+        .on_back = [this, &queue] { tell_.on_back(queue); },
+        .on_phase = [this, channel](auto phase) { tell(&desk::desk::channel_is, channel, phase); },
+        .returned_count = [this] { return desk_.returned_count(); }};
+    intakes_.push_back(std::make_unique<intake>(strand_, queue, how, std::move(told)));
+    if (rules.needs_rota())
+        intakes_.back()->pause(true);
+}
+
+asio::awaitable<void> crew::open(client on, std::size_t queue) {
     client_ = on;
     co_await ask_for_patience();
-    const worker_options& options = tools_.options;
-    table arguments;
-    if (!options.command.empty()) {
-        const std::chrono::milliseconds longest = longest_task;
-        arguments.append("x-consumer-timeout", std::int64_t{longest.count()});
-    }
-    const std::uint16_t prefetch_count = options.command.empty() ? options.prefetch_count : 1;
-    for (std::size_t number = 0; number < intakes_.size(); ++number) {
-        while (!are_open_[number]) {
-            try {
-                co_await intakes_[number]->open(on, options.queue, prefetch_count, arguments);
-                are_open_[number] = true;
-            } catch (const error& fault) {
-                if (fault.code() != reply_code::precondition_failed || arguments.empty())
-                    throw;
-                arguments = {};
-            }
-        }
-    }
+    for (const auto& each : intakes(queue))
+        co_await each->open(on);
 }
 
 /// The nodes of a cluster that is being upgraded differ, so each connection is asked whether the
@@ -129,8 +98,8 @@ asio::awaitable<void> crew::ask_for_patience() {
 }
 
 void crew::start() {
-    for (const auto& each : intakes_)
-        each->run();
+    for (std::size_t channel = 0; channel < intakes_.size(); ++channel)
+        asio::co_spawn(strand_, read(channel), escalate);
 }
 
 void crew::on_connection_back() {
@@ -143,12 +112,13 @@ void crew::kill() const {
         run->kill();
 }
 
-std::vector<const intake*> crew::intakes() const {
-    std::vector<const intake*> result;
-    result.reserve(intakes_.size());
-    for (const auto& each : intakes_)
-        result.push_back(each.get());
-    return result;
+std::span<const std::unique_ptr<intake>> crew::intakes(std::size_t queue) const {
+    const std::size_t count = intakes_.size() / queues_.size();
+    return std::span(intakes_).subspan(queue * count, count);
+}
+
+std::size_t crew::consumer_count(std::size_t queue) const {
+    return static_cast<std::size_t>(std::ranges::count_if(intakes(queue), &intake::is_open));
 }
 
 asio::awaitable<void> crew::close() {
@@ -187,39 +157,74 @@ asio::awaitable<void> crew::await_change(std::function<bool()> condition,
 
 // --- what happens
 
-void crew::on_delivery(std::size_t channel, delivery task) {
-    const bool has_command = !tools_.options.command.empty();
-    const bool needs_id = has_command && !message_id_of(task.properties());
-    desk::task_facts facts =
-        facts_of(task, needs_id ? ids_.next() : "", tools_.options.queue, has_command);
-    taken_task taken{intakes_[channel]->source(), {}, facts.id};
-    taken.message = std::make_shared<const delivery>(std::move(task));
-    taken_bytes_ += taken.message->size();
-    const auto number = desk_.delivered(channel, std::move(facts), clock::now());
-    taken_.emplace_hint(taken_.end(), number, std::move(taken));
-    carry_out();
+asio::awaitable<void> crew::read(std::size_t channel) {
+    intake& from = *intakes_[channel];
+    const std::size_t queue = desk_.options().queue_of(channel);
+    std::optional<error> fault;
+    if (!from.source()) { // it has rested from the beginning
+        const error rested(failure{make_error_code(errc::cancelled)});
+        fault = co_await from.go_on_after(rested);
+    }
+    while (!fault) {
+        try {
+            if (!has_room())
+                co_await await_room(channel);
+            delivery next = co_await from.source().next();
+            from.on_delivery();
+            ++queues_[queue].delivery_count;
+            auto task = std::make_shared<const delivery>(std::move(next));
+            const auto now = clock::now();
+            if (const auto number = has_room() && is_plain(*task) ? desk_.pass(channel, now) : 0) {
+                bodies_.write(
+                    number, hand_.add({number, queue, from.source(), std::move(task), {}}).message);
+                continue;
+            }
+            const desk::task_facts facts = facts_for(*task, queues_[queue]);
+            hand_.add({desk_.delivered(channel, facts, now), queue, from.source(), task, facts.id});
+            carry_out();
+            continue;
+        } catch (const error& thrown) {
+            fault.emplace(thrown);
+        }
+        auto end = co_await from.go_on_after(*fault);
+        fault = std::move(end);
+    }
+    on_channel_end(channel, *fault);
 }
 
-asio::awaitable<void> crew::await_room() {
-    co_await await_change([this] { return taken_bytes_ < taken_bytes_max; }, hold_time_max);
+desk::task_facts crew::facts_for(const delivery& task, const work_queue& from) {
+    const bool has_command = desk_.options().has_commands;
+    const bool needs_id = has_command && !message_id_of(task.properties());
+    desk::task_facts facts = facts_of(task, needs_id ? ids_.next() : "", from.name, has_command);
+    facts.fits_batch =
+        desk_.options().has_batches() && fits_batch(task, tools_.options.terminator());
+    return facts;
+}
+
+/// The connection reads little meanwhile, which RabbitMQ suffers for 30 s.
+asio::awaitable<void> crew::await_room(std::size_t channel) {
+    const auto end = clock::now() + hold_time_max;
+    while (!has_room() && clock::now() < end)
+        co_await rooms_[channel].wait_until(end);
 }
 
 void crew::on_overdue(std::size_t channel, const error& why) {
     const std::string id = desk_.channel_overdue(channel, clock::now());
-    tell_.on_overdue(why, id);
+    tell_.on_overdue(desk_.options().queue_of(channel), why, id);
     carry_out();
 }
 
 void crew::on_channel_end(std::size_t channel, const error& why) {
+    const std::size_t queue = desk_.options().queue_of(channel);
     const bool is_unexpected = desk_.takes_tasks();
     const bool is_deleted = why.code() == reply_code::not_found && !is_away(why);
     const bool is_cancelled =
         why.code() == errc::cancelled || why.code() == errc::consumer_cancelled;
     tell(&desk::desk::channel_ended, channel, !is_deleted && !is_cancelled);
     if (is_deleted)
-        tell(&desk::desk::queue_deleted);
+        tell(&desk::desk::queue_deleted, queue);
     if (is_unexpected)
-        tell_.on_lost(why);
+        tell_.on_lost(queues_[queue], why);
 }
 
 } // namespace taskwire::tools::worker

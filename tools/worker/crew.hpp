@@ -5,19 +5,20 @@
 #include <desk/desk.hpp>
 #include <io/wake_up.hpp>
 #include <worker/bodies.hpp>
+#include <worker/hand.hpp>
 #include <worker/intake.hpp>
-#include <worker/leasing.hpp>
-#include <worker/parking.hpp>
 #include <worker/task_run.hpp>
 
 #include <asio/steady_timer.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -33,23 +34,23 @@ class crew {
         /// No task runs; what the desk answers may have changed.
         std::function<void()> on_idle;
         /// An acknowledgement was too late for the broker; `task_id` is "" if it is not known.
-        std::function<void(const error&, const std::string& task_id)> on_overdue;
+        std::function<void(std::size_t queue, const error&, const std::string& task_id)> on_overdue;
         /// The queue's node is down: called each time that it is asked for in vain.
-        std::function<void(const error&)> on_away;
-        std::function<void()> on_back; // the queue, after on_away
+        std::function<void(const work_queue&, const error&)> on_away;
+        std::function<void(const work_queue&)> on_back; // the queue, after on_away
         /// The consumer has ended, but this worker did not cancel it.
-        std::function<void(const error&)> on_lost;
+        std::function<void(const work_queue&, const error&)> on_lost;
     };
 
-    crew(const strand& executor, const run_tools& tools, carrier& by, parking& copies,
-         handlers tell);
+    crew(const strand& executor, const run_tools& tools, carrier& by, uuid_source& ids,
+         work_queues& queues, handlers tell);
     crew(const crew&) = delete;
     crew& operator=(const crew&) = delete;
     ~crew() = default;
 
-    /// Safe to repeat after an error.
+    /// Opens the channels of one queue. Safe to repeat after an error.
     /// *Errors*: throws taskwire::error.
-    asio::awaitable<void> open(client on);
+    asio::awaitable<void> open(client on, std::size_t queue);
     void start();
 
     const desk::desk& tasks() const { return desk_; }
@@ -68,7 +69,10 @@ class crew {
     /// it if a task comes meanwhile.
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
 
-    std::vector<const intake*> intakes() const;
+    const work_queues& queues() const { return queues_; }
+    std::span<const std::unique_ptr<intake>> intakes(std::size_t queue) const;
+    /// Its channels that consume.
+    std::size_t consumer_count(std::size_t queue) const;
     /// Closes the channels, after all acknowledgements.
     asio::awaitable<void> close();
     /// Awaits the end of all leases, for 5 s at most.
@@ -80,22 +84,21 @@ class crew {
     /// Of bodies for stdout, as in the producer's window. A body above that has room, too.
     static constexpr std::size_t taken_bytes_max = std::size_t{16} << 20U;
 
-    struct taken_task {
-        consumer from; // until it is settled
-        std::shared_ptr<const delivery> message;
-        std::string id;
-    };
-    /// An acknowledgement that needs no answer of its own.
-    struct plain_ack {
-        desk::delivery_number number;
+    /// An acknowledgement that may be sent together with others.
+    struct due_ack {
+        desk::order::settle what;
         consumer from;
         delivery_id which;
-        bool is_proven;
     };
 
     // what happens
-    void on_delivery(std::size_t channel, delivery task);
-    asio::awaitable<void> await_room();
+    void add_intake(std::size_t channel);
+    asio::awaitable<void> read(std::size_t channel);
+    desk::task_facts facts_for(const delivery& task, const work_queue& from);
+    bool has_room() const {
+        return desk_.options().has_commands || hand_.bytes() < taken_bytes_max;
+    }
+    asio::awaitable<void> await_room(std::size_t channel);
     void on_overdue(std::size_t channel, const error& why);
     void on_channel_end(std::size_t channel, const error& why);
     asio::awaitable<void> ask_for_patience();
@@ -108,41 +111,44 @@ class crew {
     void obey(const desk::order::run& what);
     void obey(const desk::order::terminate& what);
     void obey(const desk::order::settle& what);
-    void obey(const desk::order::forget& what);
+    void obey(const desk::order::forget& what) { hand_.forget(what.delivery); }
+    void obey(const desk::order::settle_row& what);
+    void obey(const desk::order::look& what);
     void obey(const desk::order::copy& what);
     void obey(const desk::order::drop_copy& what) { copies_.erase(what.task); }
     void obey(const desk::order::rest& what) { intakes_[what.channel]->pause(what.is_full); }
-    void obey(const desk::order::resume& what) { intakes_[what.channel]->resume(); }
+    void obey(const desk::order::resume& what) {
+        intakes_[what.channel]->resume(what.prefetch_count);
+    }
     void obey(const desk::order::cancel& what);
     void obey(const desk::order::lease& what);
     void obey(const desk::order::remove& what);
     void obey(const desk::order::tell& what) { tools_.on_event(what.what); }
-    void prove(desk::delivery_number number, const consumer& from);
+    void on_settled(const desk::order::settle& what, settle_result how);
+    void prove(const desk::order::settle& what, const consumer& from);
     void send_acks();
     task_copy copy_of(const taken_task& task, const desk::order::copy& what) const;
-    asio::awaitable<void> keep(desk::order::copy what, std::uint64_t attempt,
-                               std::shared_ptr<const delivery> message, task_copy copy);
+    asio::awaitable<void> keep(desk::order::copy what, std::uint64_t attempt, taken_task task);
+    asio::awaitable<void> look(std::size_t channel);
     asio::awaitable<void> take(desk::order::lease step, taken_task task);
     asio::awaitable<void> remove(std::string queue);
 
     strand strand_;
     run_tools tools_;
     carrier& by_;
-    parking& copies_to_;
+    work_queues& queues_;
     handlers tell_;
-    uuid_source ids_;
-    leasing leasing_;
+    uuid_source& ids_;
     bodies bodies_;
     desk::desk desk_;
     client client_;
     std::vector<std::unique_ptr<intake>> intakes_;
-    std::vector<bool> are_open_;
-    std::map<desk::delivery_number, taken_task> taken_;
-    std::size_t taken_bytes_ = 0;
+    std::deque<wake_up> rooms_; // by channel, without a command
+    hand hand_;
     std::map<desk::delivery_number, std::shared_ptr<task_run>> runs_;
     std::map<desk::delivery_number, std::uint64_t> copies_; // on their way: the attempt's number
     std::uint64_t last_attempt_ = 0;
-    std::vector<plain_ack> acks_;
+    std::vector<due_ack> acks_;
     asio::steady_timer timer_;
     desk::time_point armed_for_ = desk::never;
     bool is_busy_ = false; // carrying out orders

@@ -5,7 +5,6 @@
 #include <worker/task.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <asio/detached.hpp>
 
 #include <unistd.h>
 
@@ -44,6 +43,8 @@ void crew::carry_out() {
     send_acks();
     arm_timer();
     changed_.now();
+    for (wake_up& each : rooms_)
+        each.now();
     if (desk_.is_idle())
         tell_.on_idle();
 }
@@ -63,88 +64,41 @@ void crew::arm_timer() {
 }
 
 void crew::obey(const desk::order::run& what) {
-    const taken_task& task = taken_.at(what.task);
+    const taken_task& task = hand_.at(what.task);
     if (tools_.options.command.empty()) {
-        if (taken_bytes_ - task.message->size() >= taken_bytes_max)
+        if (hand_.bytes() - task.message->size() >= taken_bytes_max)
             return desk_.ended(what.task, {.what = desk::verdict::not_now}, clock::now());
         return bodies_.write(what.task, task.message);
     }
-    const auto run =
-        std::make_shared<task_run>(strand_, tools_, what.slot, task.message, task.id,
-                                   [this, number = what.task](desk::run_result how) {
-                                       runs_.erase(number);
-                                       desk_.ended(number, std::move(how), clock::now());
-                                       carry_out();
-                                   });
+    const auto run = std::make_shared<task_run>(
+        strand_, tools_, [this, number = what.task](desk::run_result how) {
+            runs_.erase(number);
+            desk_.ended(number, std::move(how), clock::now());
+            carry_out();
+        });
     runs_.emplace(what.task, run);
-    run->start();
+    run->start(what, hand_);
 }
 
 void crew::obey(const desk::order::terminate& what) {
     if (const auto found = runs_.find(what.task); found != runs_.end())
-        return found->second->terminate();
+        return std::shared_ptr(found->second)->terminate();
     bodies_.forget(what.task);
     desk_.ended(what.task, {}, clock::now());
 }
 
-void crew::obey(const desk::order::forget& what) {
-    if (const auto found = taken_.find(what.delivery); found != taken_.end()) {
-        taken_bytes_ -= found->second.message->size();
-        taken_.erase(found);
+void crew::obey(const desk::order::look& what) {
+    asio::co_spawn(strand_, look(what.channel), escalate);
+}
+
+asio::awaitable<void> crew::look(std::size_t channel) {
+    bool is_empty = false;
+    try {
+        is_empty = co_await intakes_[channel]->is_queue_empty();
+    } catch (const error&) { // read() notices the end of the channel
+        is_empty = false;
     }
-}
-
-void crew::obey(const desk::order::settle& what) {
-    taken_task& task = taken_.at(what.delivery);
-    consumer from = std::exchange(task.from, {});
-    const delivery_id which = *task.message;
-    if (!what.is_answered && what.by == desk::order::settle::how::ack)
-        return acks_.push_back({what.delivery, std::move(from), which, what.is_proven});
-    const auto done = [this, number = what.delivery,
-                       is_answered = what.is_answered](settle_result how) {
-        if (is_answered) {
-            tell(&desk::desk::settled, number, how == settle_result::sent,
-                 how != settle_result::stale);
-        }
-    };
-    if (what.by == desk::order::settle::how::ack)
-        from.ack(which, done);
-    else
-        from.nack(which, true, done);
-    if (what.is_proven)
-        prove(what.delivery, from);
-}
-
-/// The request changes nothing; its answer comes later than the acknowledgement.
-void crew::prove(desk::delivery_number number, const consumer& from) {
-    from.request(spec::basic::qos{.prefetch_count = 1},
-                 [this, from, number](const auto& fault, const auto&) {
-                     tell(&desk::desk::proven, number, !fault);
-                 });
-}
-
-/// If no earlier delivery waits for its own, one acknowledgement does for all. Bodies that go back
-/// at the end wait for each other: a channel that closes may cost all but its first 32
-/// acknowledgements. Source: RabbitMQ, rabbit_fifo_client.erl, settle/3.
-void crew::send_acks() {
-    const bool are_returning =
-        tools_.options.command.empty() && !desk_.takes_tasks() && !copies_.empty();
-    if (acks_.empty() || are_returning)
-        return;
-    const std::vector<plain_ack> sent = std::exchange(acks_, {});
-    const plain_ack& last = *std::ranges::max_element(sent, {}, &plain_ack::number);
-    const bool are_first = taken_.empty() || taken_.begin()->first > last.number;
-    const bool have_one_channel = std::ranges::all_of(
-        sent, [&](const plain_ack& each) { return each.which.channel == last.which.channel; });
-    const bool is_one_enough = are_first && have_one_channel;
-    if (is_one_enough)
-        last.from.ack_up_to(last.which, asio::detached);
-    for (const plain_ack& each : sent) {
-        if (!is_one_enough)
-            each.from.ack(each.which, asio::detached);
-        if (each.is_proven)
-            prove(each.number, each.from);
-    }
+    tell(&desk::desk::looked, channel, is_empty);
 }
 
 void crew::obey(const desk::order::cancel& /*what*/) {
@@ -167,7 +121,7 @@ task_copy crew::copy_of(const taken_task& task, const desk::order::copy& what) c
                             .exit_status = result.exit_status,
                             .host = host_name(),
                             .failed_at_s = now_s(),
-                            .queue = tools_.options.queue,
+                            .queue = queues_[task.queue].name,
                             .origin = origin_of(original),
                             .stderr_tail = result.stderr_tail,
                             .retry_in = what.retry_in,
@@ -178,14 +132,15 @@ task_copy crew::copy_of(const taken_task& task, const desk::order::copy& what) c
 
 void crew::obey(const desk::order::copy& what) {
     copies_.insert_or_assign(what.task, ++last_attempt_);
-    const taken_task& task = taken_.at(what.task);
-    asio::co_spawn(strand_, keep(what, last_attempt_, task.message, copy_of(task, what)), escalate);
+    asio::co_spawn(strand_, keep(what, last_attempt_, hand_.at(what.task)), escalate);
 }
 
-asio::awaitable<void> crew::keep(desk::order::copy what, std::uint64_t attempt,
-                                 std::shared_ptr<const delivery> message, task_copy copy) {
+asio::awaitable<void> crew::keep(desk::order::copy what, std::uint64_t attempt, taken_task task) {
+    task.from = {}; // its channel may close meanwhile
+    task_copy copy = copy_of(task, what);
     copy.note_delay(what.delay);
-    const auto result = co_await copies_to_.keep(what, std::move(copy), message->body());
+    const auto result =
+        co_await queues_[task.queue].copies.keep(what, std::move(copy), task.message->body());
     const auto found = copies_.find(what.task);
     if (found == copies_.end() || found->second != attempt)
         co_return; // nobody waits for it any longer
@@ -196,11 +151,12 @@ asio::awaitable<void> crew::keep(desk::order::copy what, std::uint64_t attempt,
 // --- leases
 
 void crew::obey(const desk::order::lease& what) {
-    asio::co_spawn(strand_, take(what, taken_.at(what.task)), escalate);
+    asio::co_spawn(strand_, take(what, hand_.at(what.task)), escalate);
 }
 
 asio::awaitable<void> crew::take(desk::order::lease step, taken_task task) {
-    const desk::lease_answer answer = co_await leasing_.take(step, task.message, task.id);
+    const desk::lease_answer answer =
+        co_await queues_[task.queue].leases.take(step, task.message, task.id);
     tell(&desk::desk::leased, step.lease, answer);
 }
 
@@ -209,7 +165,7 @@ void crew::obey(const desk::order::remove& what) {
 }
 
 asio::awaitable<void> crew::remove(std::string queue) {
-    const auto fault = co_await leasing_.remove(queue);
+    const auto fault = co_await queues_.front().leases.remove(queue); // of any queue
     const auto how = !fault                                        ? desk::removal::done
                      : fault->code() == reply_code::access_refused ? desk::removal::refused
                                                                    : desk::removal::failed;

@@ -23,6 +23,9 @@ event_line describe_failure(const desk::task_event& what, const event_context& w
                                                   format_duration(what.time))};
     case kind::kept:
         return {event_level::error, fmt::format("{}; kept in {}", problem, where.failed_queue)};
+    case kind::batch_failed:
+        return {event_level::warning, fmt::format("a batch of {} tasks failed: {}; each runs alone",
+                                                  what.count, what.error)};
     case kind::dropped:
         return {event_level::error, problem + "; dropped"};
     default:
@@ -95,11 +98,13 @@ event_line describe_return(const desk::task_event& what) {
 event_line describe(const desk::task_event& what, const event_context& where) {
     switch (what.what) {
     case kind::over:
+    case kind::written:
+    case kind::printed:
     case kind::ack_lost:
     case kind::command_unusable: // the worker ends, and says why
         return {};
     case kind::begun:
-        return {event_level::detail, fmt::format("task {}: attempt {}", what.task, what.count)};
+        return {event_level::detail, fmt::format("task {}: attempt {}", what.task, what.attempt)};
     case kind::noticed:
         return {event_level::warning, fmt::format("task {}: {}", what.task, what.error)};
     case kind::taken_back:
@@ -119,6 +124,7 @@ event_line describe(const desk::task_event& what, const event_context& where) {
     case kind::retried:
     case kind::kept:
     case kind::dropped:
+    case kind::batch_failed:
     case kind::not_kept:
         return describe_failure(what, where);
     case kind::runs_lost:
@@ -169,6 +175,14 @@ std::string text_of(const desk::order::terminate& what) {
 std::string text_of(const desk::order::settle& what) {
     const bool is_ack = what.by == desk::order::settle::how::ack;
     return fmt::format("{} {}", is_ack ? "acknowledge" : "requeue", what.delivery);
+}
+
+std::string text_of(const desk::order::settle_row& what) {
+    return fmt::format("acknowledge {} to {}", what.first, what.first + what.count - 1);
+}
+
+std::string text_of(const desk::order::look& what) {
+    return fmt::format("ask on channel {} whether its queue is empty", what.channel + 1);
 }
 
 std::string text_of(const desk::order::forget& what) {

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <string>
+#include <string_view>
 
 namespace taskwire::tools::worker {
 
@@ -17,7 +18,7 @@ struct event_line {
 
 /// What the texts name besides the event.
 struct event_context {
-    std::string failed_queue;
+    std::string_view failed_queue;
     std::chrono::milliseconds ack_deadline{0};
 };
 

@@ -1,9 +1,7 @@
 #include <worker/intake.hpp>
 
 #include <broker/queues.hpp>
-#include <io/escalate.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
 
@@ -20,9 +18,6 @@ constexpr std::chrono::milliseconds away_pause_last{1'000};
 /// How often we ask whether the queue is empty; if it is not by then, others get its messages.
 constexpr int asked_max = 50;
 
-/// What a connection may have read before it stops, while there is no room.
-constexpr std::size_t waiting_bytes_max = std::size_t{1} << 20U;
-
 /// The answer to our question for a queue from which we consume. If a quorum queue's leader is busy
 /// for 250 ms, the broker reports no messages and no consumers: that is wrong.
 bool is_empty(const spec::queue::declare_ok& counts) {
@@ -32,27 +27,25 @@ bool is_empty(const spec::queue::declare_ok& counts) {
 } // namespace
 
 /// How long a queue may be away decides whoever is told of it.
-intake::intake(const strand& executor, on_cancel policy, handlers tell)
+intake::intake(const strand& executor, work_queue& queue, const consumer_options& how,
+               handlers tell)
     : tell_(std::move(tell)),
+      queue_(queue),
+      options_(how),
       changed_(executor),
-      life_({.outlives_cancel = policy == on_cancel::consume_again,
+      life_({.outlives_cancel = how.on_cancel == on_cancel::consume_again,
              .away_time_max = std::chrono::milliseconds::max(),
-             .away_pause_max = away_pause_last}) {}
-
-asio::awaitable<void> intake::open(client on, std::string queue, std::uint16_t prefetch_count,
-                                   table arguments) {
-    client_ = std::move(on);
-    queue_ = std::move(queue);
-    options_.prefetch_count = prefetch_count;
-    arguments_ = std::move(arguments);
-    options_.arguments = arguments_.view();
+             .away_pause_max = away_pause_last}) {
     options_.on_cancel = on_cancel::end; // it consumes again itself, to call tell_.on_overdue
     options_.outlives_channel = false;
-    if (tell_.room) {
-        options_.on_overflow = on_overflow::stop_reading;
-        options_.delivery_bytes_max = waiting_bytes_max;
-    }
-    co_await consume();
+}
+
+asio::awaitable<void> intake::open(client on) {
+    client_ = std::move(on);
+    if (is_paused())
+        tell_.on_phase(phase());
+    else if (!consumer_)
+        co_await consume();
 }
 
 /// "At rest" means that no delivery is on its way here, and none will be until resume().
@@ -72,7 +65,17 @@ desk::channel_phase intake::phase() const {
 
 asio::awaitable<void> intake::consume() {
     become(state::starting);
-    consumer_ = co_await client_.open_consumer(queue_, options_);
+    for (bool is_consuming = false; !is_consuming;) {
+        arguments_ = queue_.consumer_arguments;
+        options_.arguments = arguments_.view();
+        try {
+            consumer_ = co_await client_.open_consumer(queue_.name, options_);
+            is_consuming = true;
+        } catch (const error& refusal) {
+            if (!drops_arguments(refusal))
+                throw;
+        }
+    }
     become(state::consuming);
     if (is_paused()) // meanwhile
         cancel_when_quiet();
@@ -80,35 +83,20 @@ asio::awaitable<void> intake::consume() {
         cancel_consumer();
 }
 
-void intake::run() {
-    asio::co_spawn(consumer_.get_executor(), read(), escalate);
-}
-
-asio::awaitable<void> intake::read() {
-    std::optional<error> fault;
-    while (!fault) {
-        try {
-            asio::awaitable<void> room = tell_.room ? tell_.room() : asio::awaitable<void>{};
-            if (room.valid())
-                co_await std::move(room);
-            delivery next = co_await consumer_.next();
-            life_.shorten_pause();
-            tell_.on_delivery(std::move(next));
-        } catch (const error& thrown) {
-            fault.emplace(thrown);
-        }
-        if (fault && !life_.wants(aim::end)) {
-            auto failure = co_await go_on_after(*fault);
-            fault = std::move(failure);
-        }
-    }
-    become(state::idle);
-    tell_.on_end(*fault);
+/// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it: they wait for
+/// ever. Older nodes ignore it, so the refusal may also come with a later connection.
+bool intake::drops_arguments(const error& refusal) {
+    if (refusal.code() != reply_code::precondition_failed || arguments_.empty())
+        return false;
+    queue_.consumer_arguments = {};
+    return true;
 }
 
 asio::awaitable<std::optional<error>> intake::go_on_after(error why) {
     using proto::interruption;
     become(state::idle);
+    if (life_.wants(aim::end))
+        co_return why;
     const interruption how = interruption_of(why);
     // Only the next consumer tells a queue that was deleted from one that has taken its tasks back.
     const bool is_cancel = how == interruption::cancelled || how == interruption::away;
@@ -118,11 +106,7 @@ asio::awaitable<std::optional<error>> intake::go_on_after(error why) {
             goes_on = co_await outlives(interruption::cancelled);
         } else if (how == interruption::late) {
             tell_.on_overdue(why);
-        } else if (why.code() == reply_code::precondition_failed && !arguments_.empty()) {
-            // The last connection led to an older node, which ignored what this one refuses.
-            arguments_ = {};
-            options_.arguments = {};
-        } else {
+        } else if (!drops_arguments(why)) {
             while (why.code() == errc::cancelled && is_paused())
                 co_await changed_.wait();
             goes_on = why.code() == errc::cancelled && life_.wants(aim::consume);
@@ -134,13 +118,14 @@ asio::awaitable<std::optional<error>> intake::go_on_after(error why) {
             co_return refusal;
         }
         if (is_cancel) {
-            const bool is_there = co_await may_exist(client_, queue_);
+            const bool is_there = co_await may_exist(client_, queue_.name);
             if (!is_there)
                 why = error(failure{make_error_code(reply_code::not_found)});
         }
     } catch (const error& fault) {
         why = fault;
     }
+    become(state::idle);
     co_return why;
 }
 
@@ -189,7 +174,7 @@ void intake::cancel_when_quiet(int asked, std::optional<std::uint64_t> quiet_bef
     awaits_quiet_ = tell_.returned_count().has_value();
     if (!awaits_quiet_)
         return;
-    const spec::queue::declare question{.queue = queue_, .passive = true};
+    const spec::queue::declare question{.queue = queue_.name, .passive = true};
     consumer_.request(question, [=, this](const auto& fault, const auto& answer) {
         if (!awaits_quiet_)
             return;
@@ -203,7 +188,8 @@ void intake::cancel_when_quiet(int asked, std::optional<std::uint64_t> quiet_bef
     });
 }
 
-void intake::resume() {
+void intake::resume(std::size_t prefetch_count) {
+    options_.prefetch_count = static_cast<std::uint16_t>(prefetch_count);
     if (is_paused())
         aim_for(aim::consume);
 }
@@ -222,7 +208,7 @@ void intake::cancel_consumer() {
 }
 
 asio::awaitable<bool> intake::is_queue_empty() const {
-    const spec::queue::declare question{.queue = queue_, .passive = true};
+    const spec::queue::declare question{.queue = queue_.name, .passive = true};
     const auto answer = co_await consumer_.request(question);
     co_return is_empty(*answer);
 }

@@ -2,6 +2,7 @@
 
 #include <desk/channels.hpp>
 #include <io/wake_up.hpp>
+#include <worker/work_queue.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/proto/subscription.hpp>
@@ -14,44 +15,39 @@
 
 namespace taskwire::tools::worker {
 
-/// A worker's consumer, which passes on its deliveries. It always waits for the next one, so that
-/// it notices the end of its channel at once, also while a task runs. Its life is a
-/// proto::subscription, as that of the library's consumer; but it takes another channel each time
-/// that it consumes, so that it can lend the one that it has, and it tells the desk of each
-/// interruption. *Lifetimes*: it must outlive its coroutine, which ends with on_end. *Thread
-/// safety*: none; everything on the connection's strand.
+/// A worker's consumer. Its life is a proto::subscription, as that of the library's consumer; but
+/// it takes another channel each time that it consumes, so that it can lend the one that it has,
+/// and it tells the desk of each interruption. Its owner always waits for the next delivery of
+/// source(), so that it notices the end of the channel at once, and then calls go_on_after().
+/// *Lifetimes*: it must outlive its coroutines; the queue is borrowed.
+/// *Thread safety*: none; everything on the connection's strand.
 class intake {
   public:
     struct handlers {
-        std::function<void(delivery)> on_delivery;
         /// Deliveries can no longer be acknowledged, and will be delivered again.
         std::function<void(const error&)> on_overdue;
         /// The queue is away; the intake goes on asking for it.
         std::function<void(const error&)> on_away;
         std::function<void()> on_back; // the queue, after on_away
-        /// No more deliveries will come: cancelled, by us or the broker, or the channel is closed.
-        /// The error is 404 if the queue was deleted.
-        std::function<void(const error&)> on_end;
         std::function<void(desk::channel_phase)> on_phase;
         /// How many tasks were put back into the queue until now; nothing while one is on its way
         /// there. Called only after pause(), which must be called again when all are back.
         std::function<std::optional<std::uint64_t>()> returned_count = {};
-        /// Awaited before each delivery is taken, unless it is empty. The connection reads little
-        /// meanwhile, which RabbitMQ suffers for 30 s.
-        std::function<asio::awaitable<void>()> room = {};
     };
 
-    intake(const strand& executor, on_cancel policy, handlers tell);
+    intake(const strand& executor, work_queue& queue, const consumer_options& how, handlers tell);
     intake(const intake&) = delete;
     intake& operator=(const intake&) = delete;
     ~intake() = default;
 
-    /// Opens the channel and consumes; run() must follow. The consumer survives an outage of the
-    /// connection.
+    /// Opens the channel and consumes, unless it is paused or has done so. The consumer survives an
+    /// outage of the connection.
     /// *Errors*: throws taskwire::error.
-    asio::awaitable<void> open(client on, std::string queue, std::uint16_t prefetch_count,
-                               table arguments = {});
-    void run();
+    asio::awaitable<void> open(client on);
+    void on_delivery() { life_.shorten_pause(); }
+    /// Returns nothing once it consumes again; else why no more deliveries will come, which is 404
+    /// if the queue was deleted.
+    asio::awaitable<std::optional<error>> go_on_after(error why);
 
     /// Cancels the consumer. Deliveries in flight are still passed on.
     void cancel() { aim_for(aim::end); }
@@ -60,7 +56,7 @@ class intake {
     /// it, and for the tasks that are put back.
     void pause(bool is_full);
     /// Consumes on another channel: the deliveries until now must be settled.
-    void resume();
+    void resume(std::size_t prefetch_count);
     bool is_paused() const { return life_.wants(aim::rest); }
     bool is_open() const { return life_.is(state::consuming); }
     /// True if no delivery is on its way here, and none will be until resume().
@@ -84,18 +80,16 @@ class intake {
     void become(state next);
     desk::channel_phase phase() const;
     asio::awaitable<void> consume();
-    asio::awaitable<void> read();
     void aim_for(aim next);
     void cancel_consumer();
     void cancel_when_quiet(int asked = 1, std::optional<std::uint64_t> quiet_before = {});
-    /// Returns the error that ends the intake; nothing if it consumes again.
-    asio::awaitable<std::optional<error>> go_on_after(error why);
+    bool drops_arguments(const error& refusal);
     asio::awaitable<std::optional<error>> consume_when_there();
     asio::awaitable<bool> outlives(proto::interruption why);
 
     handlers tell_;
     client client_;
-    std::string queue_;
+    work_queue& queue_;
     consumer_options options_;
     table arguments_; // options_ refer to them
     consumer consumer_;

@@ -1,3 +1,4 @@
+#include <check/run.hpp>
 #include <cli/program.hpp>
 #include <failed/run.hpp>
 #include <topology/run.hpp>
@@ -13,6 +14,8 @@ int run(const std::vector<std::string>& arguments) {
         return failed::run({arguments.begin() + 1, arguments.end()});
     if (!arguments.empty() && arguments.front() == "topology")
         return topology::run({arguments.begin() + 1, arguments.end()});
+    if (checking::is_meant(arguments))
+        return checking::run({arguments.begin() + 1, arguments.end()});
     return worker::run(arguments);
 }
 

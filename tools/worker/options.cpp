@@ -6,6 +6,8 @@
 #include <cli/takes.hpp>
 #include <process/command.hpp>
 #include <units/duration.hpp>
+#include <units/size.hpp>
+#include <worker/supply_options.hpp>
 
 #include <fmt/format.h>
 
@@ -19,7 +21,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-constexpr std::size_t job_count_max = 1000;        // one channel each; brokers allow 2047
 constexpr std::uint64_t lost_run_count_limit = 20; // beyond that RabbitMQ 4 drops the task
 
 constexpr const char* purpose = "work on the tasks of a RabbitMQ queue";
@@ -29,13 +30,16 @@ constexpr const char* introduction = R"(
   taskwire-worker mails --shell 'gzip > /var/spool/mails/$TASK_ID.gz'
   taskwire-worker --final-newline urls --shell 'while read -r url; do wget "$url"; done'
   taskwire-worker resize convert {file} -resize 50% /srv/small/{id}.png
+  taskwire-worker --queue mails:4 --queue thumbs:2 -- ./work
   taskwire-worker --exit-when-empty mails > all  no command: bodies to stdout, a line each
 
 Usage: taskwire-worker [OPTIONS] QUEUE [--] COMMAND [ARG...]
        taskwire-worker [OPTIONS] QUEUE --shell LINE
        taskwire-worker [OPTIONS] QUEUE
+       taskwire-worker [OPTIONS] --queue NAME[:N]... [-- COMMAND [ARG...]]
        taskwire-worker failed QUEUE ls|show|retry|rm   tasks that have failed; failed --help
        taskwire-worker topology QUEUE                  its queues; topology --help
+       taskwire-worker check URL                       ask --health; check --help
 
 A task whose command exits with 0 is done. One whose command fails is tried again after 1 s, 10 s,
 1 min, 10 min and 1 h; then it is kept in QUEUE.failed, with the reasons in its headers. One whose
@@ -82,6 +86,8 @@ std::string parse_jobs(const std::string& text, std::size_t& out) {
 /// Parsed values, not yet checked against each other.
 struct raw_options {
     std::string shell_line;
+    std::string failed_queue;
+    raw_supply supply;
     bool passes_url = false;
     bool once = false;
 };
@@ -130,12 +136,14 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "exit statuses that say: done, and take no more tasks ({default}): none, or a list: "
           "1,3,70-79"},
          {"-0,--null", takes::nothing(out.null_terminated),
-          "without a command: end each body with NUL instead of newline"},
+          "without a command, or with --batch: end each body with NUL instead of newline"},
+         {"--jsonl", takes::nothing(out.writes_json),
+          "without a command: each task as a line of JSON, which taskwire-producer --jsonl reads"},
          {"--prefetch", takes::number(out.prefetch_count, {1, 65'535}),
           "without a command: bodies that are on their way at a time ({default})"}}};
 }
 
-option_group retry_options(worker_options& out) {
+option_group retry_options(worker_options& out, raw_options& raw) {
     desk::ladder& rules = out.retries;
     return {
         "Failed tasks",
@@ -157,7 +165,7 @@ option_group retry_options(worker_options& out) {
          {"--breaker", takes::number(out.failure_count_max, {0}),
           "after N failures in a row take no more tasks, but try one now and then until one "
           "succeeds ({default}; 0: never)"},
-         {"--failed-queue", takes::text("NAME", out.failed_queue),
+         {"--failed-queue", takes::text("NAME", raw.failed_queue),
           "where tasks are kept that have failed for good (QUEUE.failed); drop: nowhere; stop: "
           "end, and leave such a task in QUEUE"}}};
 }
@@ -190,17 +198,43 @@ option_group ending_options(worker_options& out, raw_options& raw) {
               "hand their tasks back"}}};
 }
 
+option_group operation_options(worker_options& out) {
+    using enum output_mode;
+    return {
+        "Watching it work",
+        {{"--output",
+          takes::one_of("HOW", out.printing,
+                        {{"auto", automatic},
+                         {"raw", raw},
+                         {"tag", tag},
+                         {"group", group},
+                         {"discard", discard}}),
+          "what commands print: raw; tag: the end of the task's id before each line; group: all at "
+          "the task's end; discard; auto: tag on a terminal if --jobs is above 1, else raw"},
+         {"--group-max",
+          takes::parsed("SIZE", out.group_size_max, parse_size, spell_size(out.group_size_max)),
+          "a group that grows beyond this is printed in parts ({default})"},
+         {"--log-format", takes::either("FORM", out.logs_json, {{"text", false}, {"json", true}}),
+          "of stderr: text, or json: an object a line"},
+         {"--health", takes::parsed("ADDRESS", out.health_address, health::parse_address),
+          "answer /live, /ready and /metrics by HTTP on a PORT of 127.0.0.1, on HOST:PORT, or on "
+          "the path of a unix socket"},
+         {"--stall-after", takes::time(out.stall_time),
+          "/ready fails once tasks are ready for so long while a slot is idle ({default}; 0: "
+          "never)"}}};
+}
+
 command_table table_of(worker_options& out, raw_options& raw) {
-    command_table table{.name = "taskwire-worker",
-                        .summary = purpose,
-                        .introduction =
-                            fmt::format("taskwire-worker: {}\n{}", purpose, introduction),
-                        .groups = {task_options(out, raw), retry_options(out), outage_options(out),
-                                   ending_options(out, raw)},
-                        .ending = ending_text,
-                        .section = "worker",
-                        .operands = "a QUEUE or COMMAND",
-                        .ends_with_command = true};
+    command_table table{
+        .name = "taskwire-worker",
+        .summary = purpose,
+        .introduction = fmt::format("taskwire-worker: {}\n{}", purpose, introduction),
+        .groups = {task_options(out, raw), supply_options(out, raw.supply), retry_options(out, raw),
+                   outage_options(out), ending_options(out, raw), operation_options(out)},
+        .ending = ending_text,
+        .section = "worker",
+        .operands = "a QUEUE or COMMAND",
+        .ends_with_command = true};
     add_shared_options(table, out.shared, {.reconnect = reconnect_choice{}});
     return table;
 }
@@ -222,10 +256,26 @@ void warn_of_placeholder(const std::string& shell_line, worker_options& options)
     }
 }
 
+void name_failed_queues(worker_options& options, std::string choice) {
+    if (choice == "drop" || choice == "stop") {
+        options.retries.at_end = choice == "drop" ? desk::next_step::drop : desk::next_step::stop;
+        choice.clear();
+    }
+    for (queue_choice& each : options.queues) {
+        if (!options.command.empty() && !options.shared.must_exist)
+            check_work_queue_name(each.name);
+        each.failed = choice.empty() ? failed_queue_of(each.name) : choice;
+        if (std::ranges::count(options.queues, choice, &queue_choice::name) > 0) {
+            throw usage_error(
+                "--failed-queue must not be QUEUE itself: failed tasks would run for ever");
+        }
+    }
+}
+
 void complete(worker_options& options, const raw_options& raw, bool has_shell_line) {
-    if (options.queue.empty())
+    if (options.queues.front().name.empty())
         throw usage_error("QUEUE is missing");
-    check_queue(options.queue);
+    check_queue(options.queues.front().name);
     if (has_shell_line) {
         if (!options.command.empty()) {
             throw usage_error(fmt::format("--shell is the command; '{}' is one too many",
@@ -251,19 +301,10 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
     }
     if (std::min(options.ack_deadline, options.lease_time) < std::chrono::seconds{1})
         throw usage_error("--ack-deadline and --lease must be at least 1s");
-    if (!options.command.empty() && !options.shared.must_exist)
-        check_work_queue_name(options.queue);
-    if (options.failed_queue == "drop" || options.failed_queue == "stop") {
-        options.retries.at_end =
-            options.failed_queue == "drop" ? desk::next_step::drop : desk::next_step::stop;
-        options.failed_queue.clear();
-    }
-    if (options.failed_queue.empty())
-        options.failed_queue = failed_queue_of(options.queue);
-    if (options.failed_queue == options.queue) {
-        throw usage_error(
-            "--failed-queue must not be QUEUE itself: failed tasks would run for ever");
-    }
+    if (options.writes_json && !options.command.empty())
+        throw usage_error("--jsonl is for a worker without a COMMAND; see --log-format");
+    name_failed_queues(options, raw.failed_queue);
+    complete_supply(raw.supply, options);
 }
 
 /// `70-79`, or one alone.
@@ -298,16 +339,15 @@ std::string parse_exit_statuses(const std::string& text, desk::exit_statuses& ou
     return {};
 }
 
-std::optional<std::string> parse_worker_options(std::vector<std::string> arguments,
+std::optional<std::string> parse_worker_options(const std::vector<std::string>& arguments,
                                                 worker_options& out) {
     worker_options options;
     raw_options raw;
     const command_line line =
-        parse_command_line(table_of(options, raw), std::move(arguments), options.shared.warnings);
+        parse_command_line(table_of(options, raw), arguments, options.shared.warnings);
     if (line.answer)
         return line.answer;
-    options.queue = line.operands.front();
-    options.command.assign(line.operands.begin() + 1, line.operands.end());
+    read_operands(arguments, line, raw.supply, options);
     complete(options, raw, line.given.contains("--shell"));
     check(options.shared);
     if (raw.passes_url)

@@ -2,6 +2,9 @@
 
 #include <cli/shared_options.hpp>
 #include <desk/ladder.hpp>
+#include <desk/pace.hpp>
+#include <health/address.hpp>
+#include <worker/output_shape.hpp>
 
 #include <taskwire/consumer_options.hpp>
 
@@ -14,10 +17,19 @@
 
 namespace taskwire::tools::worker {
 
+inline constexpr std::size_t job_count_max = 1000; // one channel each; brokers allow 2047
+
+/// QUEUE, or one --queue.
+struct queue_choice {
+    std::string name;
+    std::uint32_t weight = 1;
+    std::string failed = {}; // the queue that keeps its failed tasks
+};
+
 /// The command line of taskwire-worker.
 struct worker_options {
     shared_options shared;
-    std::string queue;
+    std::vector<queue_choice> queues;
     std::vector<std::string> command; // empty: bodies go to stdout
     /// In the command's arguments; "": they have no placeholders at all.
     std::string body_placeholder = "{}";
@@ -30,8 +42,7 @@ struct worker_options {
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
     desk::exit_statuses stop_codes = desk::exit_statuses{}.set(99);
     desk::ladder retries;
-    std::uint64_t failure_count_max = 20; // --breaker; 0: none
-    std::string failed_queue;
+    std::uint64_t failure_count_max = 20;                // --breaker; 0: none
     bool kills_on_lost = false;                          // --on-lost kill
     on_cancel when_cancelled = on_cancel::consume_again; // by the broker
 
@@ -45,8 +56,21 @@ struct worker_options {
     std::optional<std::chrono::milliseconds> drain_timeout;
     bool final_newline = false; // the command gets one where the body has none
 
+    bool is_strict = false;
+    desk::rate_limit rate;
+    std::optional<std::uint16_t> batch_size;
+    std::chrono::milliseconds batch_wait{200};
+
+    output_mode printing = output_mode::automatic;
+    std::uint64_t group_size_max = std::uint64_t{16} << 20U;
+    bool logs_json = false;
+    bool writes_json = false; // --jsonl
+    std::optional<health::address> health_address;
+    std::chrono::milliseconds stall_time{30'000};
+
+    char terminator() const { return null_terminated ? '\0' : '\n'; }
     /// True if the run has an end that somebody waits for: then a failed task fails the run.
-    bool is_batch() const {
+    bool has_goal() const {
         return exit_when_empty || exit_when_idle.has_value() || task_count_max.has_value();
     }
 };
@@ -54,7 +78,7 @@ struct worker_options {
 /// Reads the command line (without the program's name), the environment and the file of --config.
 /// Returns the text that --help or --version asks for; nothing if the worker is to go on.
 /// *Errors*: throws usage_error.
-std::optional<std::string> parse_worker_options(std::vector<std::string> arguments,
+std::optional<std::string> parse_worker_options(const std::vector<std::string>& arguments,
                                                 worker_options& out);
 
 /// Parses exit statuses: `99` or `1,3,70-79`. Errors: returns what is wrong, "" if nothing is;

@@ -4,6 +4,7 @@
 #include <cli/usage_error.hpp>
 #include <io/descriptor.hpp>
 #include <process/descendants.hpp>
+#include <worker/event_json.hpp>
 #include <worker/options.hpp>
 #include <worker/worker.hpp>
 
@@ -23,7 +24,9 @@ namespace {
 void refuse_late_subcommand(const std::string& queue, const std::vector<std::string>& arguments) {
     const auto word = std::find(arguments.begin(), arguments.end(), queue);
     const bool is_subcommand = queue == "failed" || queue == "topology";
-    if (is_subcommand && std::find(arguments.begin(), word, "--") == word) {
+    const bool is_operand =
+        word != arguments.end() && (word == arguments.begin() || word[-1] != "--queue");
+    if (is_subcommand && is_operand && std::find(arguments.begin(), word, "--") == word) {
         throw usage_error(fmt::format("'{0}' must be the first word: taskwire-worker {0} QUEUE …; "
                                       "a queue of that name needs -- before it",
                                       queue));
@@ -38,11 +41,11 @@ int run(const std::vector<std::string>& arguments) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    refuse_late_subcommand(options.queue, arguments);
+    refuse_late_subcommand(options.queues.front().name, arguments);
     if (options.command.empty() && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
     const connect_options to = resolve(options.shared, tool);
-    console out(tool, options.shared, to);
+    console out(tool, options.shared, to, options.logs_json ? message_json : nullptr);
     worker work(out.io, options, to, out.says,
                 std::make_shared<descendants>(out.io.get_executor()));
     return work.run();

@@ -142,11 +142,15 @@ delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point 
     return reckon_delay(*not_before - since_1970, note, rung_exit_of(task));
 }
 
+bool is_plain(const delivery& task) {
+    return !task.redelivered() && !has_task_header(task);
+}
+
 desk::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,
                           bool must_be_known) {
     desk::task_facts result;
-    if (!must_be_known && !task.redelivered() && !has_task_header(task))
-        return result; // as most bodies: nothing is to be said of it
+    if (!must_be_known && is_plain(task))
+        return result;
     result.id = message_id_of(task.properties()).value_or(id);
     result.told = lost_run_marks_of(task);
     result.is_again = is_redelivered(task);

@@ -48,6 +48,9 @@ desk::task_identity identify(const delivery& task);
 /// How long a task must still wait by its headers.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
 
+/// True if a body needs no rule of the desk, as most do.
+bool is_plain(const delivery& task);
+
 /// What a desk has to know of it. `id` is for a task whose sender gave it none; `queue` is the work
 /// queue. Without `must_be_known` the task is not recognized when it comes again.
 desk::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,

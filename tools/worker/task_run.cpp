@@ -11,72 +11,99 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 namespace taskwire::tools::worker {
 
-task_run::task_run(const strand& executor, const run_tools& tools, std::size_t slot,
-                   std::shared_ptr<const delivery> task, const std::string& id, end_function on_end)
-    : strand_(executor), tools_(tools), task_(std::move(task)), on_end_(std::move(on_end)) {
-    task_place place{.queue = tools_.options.queue, .slot = slot + 1, .timeout = {}};
-    if (tools_.options.timeout.count() > 0)
-        place.timeout = tools_.options.timeout;
-    place.max_attempts = tools_.options.retries.attempt_limit();
-    info_ = describe_task(*task_, place, id);
+bool fits_batch(const delivery& task, char terminator) {
+    const std::string_view body = task.body();
+    return !task.headers_fault() && std::min(body.find(terminator), body.size()) + 1 >= body.size();
 }
 
-void task_run::start() {
-    if (const std::error_code fault = task_->headers_fault()) {
-        return end({.what = desk::verdict::failed,
-                    .error = "unfit to be read: in its headers " + fault.message(),
-                    .may_succeed = false});
+task_info task_run::info_of(const taken_task& task, const desk::order::run& what) const {
+    const worker_options& options = tools_.options;
+    task_place place{.queue = options.queues[task.queue].name,
+                     .slot = what.slot + 1,
+                     .max_attempts = options.retries.attempt_limit()};
+    if (options.timeout.count() > 0)
+        place.timeout = options.timeout;
+    task_info result = describe_task(*task.message, place, task.id);
+    result.redelivered = what.is_again;
+    return result;
+}
+
+/// Adds the further tasks to the input and the metadata of the first; returns the input.
+std::string task_run::join_batch(const desk::order::run& what, hand& tasks,
+                                 std::string& metadata) const {
+    std::string input;
+    const auto add = [&input, terminator = tools_.options.terminator()](const taken_task& task) {
+        input += task.message->body();
+        if (!task.message->body().ends_with(terminator))
+            input += terminator;
+    };
+    add(tasks.at(what.task));
+    for (const desk::delivery_number each : what.batch) {
+        const task_info info = info_of(tasks.at(each), what);
+        add(tasks.at(each));
+        metadata += metadata_json(info);
+        tell(desk::task_event::kind::begun, info);
+    }
+    return input;
+}
+
+void task_run::start(const desk::order::run& what, hand& tasks) {
+    const taken_task& first = tasks.at(what.task);
+    const delivery& task = *first.message;
+    if (const std::error_code fault = task.headers_fault()) {
+        return on_end_({.what = desk::verdict::failed,
+                        .error = "unfit to be read: in its headers " + fault.message(),
+                        .may_succeed = false});
     }
     const worker_options& options = tools_.options;
+    queue_ = first.queue;
+    info_ = info_of(first, what);
+    tell(desk::task_event::kind::begun, info_);
+    std::string metadata = metadata_json(info_);
+    const std::string batch = options.batch_size ? join_batch(what, tasks, metadata) : "";
     child_spec spec;
-    const bool lacks_newline = options.final_newline && !task_->body().ends_with('\n');
-    spec.body = task_->body();
-    spec.body_end = lacks_newline ? "\n" : "";
+    const bool lacks_newline = options.final_newline && !task.body().ends_with('\n');
+    spec.body = options.batch_size ? batch : task.body();
+    spec.body_end = lacks_newline && !options.batch_size ? "\n" : "";
     if (wants_file(options.command, options.body_placeholder)) {
         if (const system_failure why =
                 file_.write(tools_.family->file_prefix(), spec.body, spec.body_end)) {
-            return end(to_run_result({.how = ending::could_not_start,
-                                      .error = why.error,
-                                      .failed_call = std::string(why.call)},
-                                     options.stop_codes));
+            return on_end_(to_run_result({.how = ending::could_not_start,
+                                          .error = why.error,
+                                          .failed_call = std::string(why.call)},
+                                         options.stop_codes));
         }
     }
     const std::string id = file_name_of(info_.id);
-    const placeholder_values values{task_->body(), file_.path(), id, info_.attempt, info_.slot};
+    const placeholder_values values{task.body(), file_.path(), id, info_.attempt, info_.slot};
     if (const std::string fault =
             substitute(options.command, options.body_placeholder, values, spec.argv);
         !fault.empty()) {
-        return end({.what = desk::verdict::failed,
-                    .error = "unfit as an argument: " + fault,
-                    .exit_status = status_not_executable,
-                    .may_succeed = false});
+        return on_end_({.what = desk::verdict::failed,
+                        .error = "unfit as an argument: " + fault,
+                        .exit_status = status_not_executable,
+                        .may_succeed = false});
     }
-    const std::string metadata = metadata_json(info_);
     std::vector<std::string> variables = task_environment(info_);
+    if (options.batch_size)
+        variables.push_back("TASK_BATCH_SIZE=" + std::to_string(what.batch.size() + 1));
     if (options.passed_url)
         variables.push_back("AMQP_URL=" + *options.passed_url);
     spec.environment = child_environment(environ, variables);
     spec.metadata = metadata;
     spec.timeout = options.timeout;
     spec.kill_after = options.kill_after;
-    printed_ = tools_.printed.open([this] { child_.read_on(); });
-    spec.sink = [this](output_stream which, std::string_view bytes) {
-        printed_->take(which, bytes);
-    };
-    spec.may_read = [this](output_stream which) { return printed_->may_take(which); };
-    spec.notice = [this](child_notice what) {
-        tools_.on_event({.what = desk::task_event::kind::noticed,
-                         .task = info_.id,
-                         .error = describe(what, child_.pid())});
+    open_output(spec);
+    spec.notice = [this](child_notice notice) {
+        tell(desk::task_event::kind::noticed, info_, describe(notice, child_.pid()));
     };
     spec.family = tools_.family;
-    tools_.on_event(
-        {.what = desk::task_event::kind::begun, .task = info_.id, .count = info_.attempt});
     child_ = child::start(strand_, std::move(spec),
                           [this](const child_result& result) { on_child_end(result); });
 }
@@ -85,7 +112,7 @@ void task_run::terminate() {
     if (child_.running())
         child_.terminate();
     else // only its output is unread
-        end({});
+        on_end_({});
 }
 
 void task_run::on_child_end(const child_result& result) {
@@ -95,16 +122,64 @@ void task_run::on_child_end(const child_result& result) {
     }
     const desk::run_result how = to_run_result(result, tools_.options.stop_codes);
     child_ = {}; // it owns the result
-    printed_->end();
+    if (!line_.empty())
+        tell_lines("\n");
+    // A stdout that fails terminates the run, also in end().
+    const auto report = [weak = weak_from_this(), how] {
+        if (const auto self = weak.lock())
+            self->on_end_(how);
+    };
+    const auto printed = printed_;
+    printed->end();
     if (how.what == desk::verdict::done || how.what == desk::verdict::done_then_drain)
-        return printed_->when_written([self = shared_from_this(), how] { self->end(how); });
-    end(how);
+        return printed->when_written(report);
+    report();
 }
 
-void task_run::end(const desk::run_result& how) {
-    const auto self = shared_from_this(); // the handler may drop the last reference
-    if (const end_function tell = std::exchange(on_end_, nullptr))
-        tell(how);
+void task_run::tell(desk::task_event::kind what, const task_info& about, std::string text) const {
+    tools_.on_event({.what = what,
+                     .task = about.id,
+                     .error = std::move(text),
+                     .from = queue_,
+                     .attempt = about.attempt});
+}
+
+// --- what the command prints
+
+void task_run::open_output(child_spec& spec) {
+    const worker_options& options = tools_.options;
+    const std::size_t held_max = options.group_size_max;
+    printed_ = tools_.printed.open(
+        [weak = weak_from_this()] {
+            if (const auto self = weak.lock())
+                self->child_.read_on();
+        },
+        shape_for(tools_.out_screen, held_max),
+        shape_for(tools_.err_screen, std::min(held_max, redrawn_line::backlog_max / 4)));
+    const bool logs_lines = options.logs_json && options.printing != output_mode::discard;
+    spec.sink = [this, logs_lines](output_stream which, std::string_view bytes) {
+        if (logs_lines && which == output_stream::standard_error)
+            return tell_lines(bytes);
+        printed_->take(which, bytes);
+    };
+    spec.may_read = [this](output_stream which) { return printed_->may_take(which); };
+}
+
+output_shape task_run::shape_for(const terminal& screen, std::size_t held_max) const {
+    const output_mode mode = tools_.options.printing;
+    const bool is_crowded = screen.is_tty && tools_.options.jobs > 1;
+    if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))
+        return output_shape(output_mode::tag, tag_of(info_.id, info_.slot - 1, screen.color));
+    return output_shape(mode, {}, held_max);
+}
+
+void task_run::tell_lines(std::string_view bytes) {
+    for (const char each : bytes) {
+        if (each != '\n')
+            line_ += each;
+        if (each == '\n' || line_.size() == line_merger::held_max)
+            tell(desk::task_event::kind::printed, info_, std::exchange(line_, {}));
+    }
 }
 
 } // namespace taskwire::tools::worker

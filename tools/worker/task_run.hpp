@@ -1,11 +1,12 @@
 #pragma once
 
 #include <console/reporter.hpp>
-#include <desk/run_result.hpp>
-#include <desk/task_event.hpp>
+#include <console/terminal.hpp>
+#include <desk/order.hpp>
 #include <process/body_file.hpp>
 #include <process/child.hpp>
 #include <worker/command_output.hpp>
+#include <worker/hand.hpp>
 #include <worker/options.hpp>
 #include <worker/task_info.hpp>
 
@@ -28,34 +29,45 @@ struct run_tools {
     command_output& printed;
     const std::shared_ptr<descendants>& family;
     std::function<void(const desk::task_event&)> on_event;
+    terminal out_screen;
+    terminal err_screen;
 };
 
-/// One run of a task's command, until its output is written. *Lifetimes*: its pending operations
-/// keep it alive; the tools are borrowed. *Thread safety*: none; everything on one strand.
+/// True if the command of a batch can tell this task's body from the next.
+bool fits_batch(const delivery& task, char terminator);
+
+/// One run of a command, for a task or a batch, until its output is written.
+/// *Lifetimes*: whoever calls it holds it meanwhile; `on_end` must drop it. The tools are borrowed.
+/// *Thread safety*: none; everything on one strand.
 class task_run : public std::enable_shared_from_this<task_run> {
   public:
     using end_function = std::function<void(desk::run_result)>;
 
-    /// `id` is for a task that has no message_id. `on_end` is called once.
-    task_run(const strand& executor, const run_tools& tools, std::size_t slot,
-             std::shared_ptr<const delivery> task, const std::string& id, end_function on_end);
+    task_run(const strand& executor, const run_tools& tools, end_function on_end)
+        : strand_(executor), tools_(tools), on_end_(std::move(on_end)) {}
     task_run(const task_run&) = delete;
     task_run& operator=(const task_run&) = delete;
     ~task_run() = default;
 
-    void start();
+    void start(const desk::order::run& what, hand& tasks);
     void terminate();
     /// Kills the command at once, and reports nothing.
     void kill() const { child_.send(SIGKILL); }
 
   private:
     void on_child_end(const child_result& result);
-    void end(const desk::run_result& how);
+    task_info info_of(const taken_task& task, const desk::order::run& what) const;
+    std::string join_batch(const desk::order::run& what, hand& tasks, std::string& metadata) const;
+    void open_output(child_spec& spec);
+    output_shape shape_for(const terminal& screen, std::size_t held_max) const;
+    void tell_lines(std::string_view bytes);
+    void tell(desk::task_event::kind what, const task_info& about, std::string text = {}) const;
 
     strand strand_;
     const run_tools& tools_;
-    std::shared_ptr<const delivery> task_;
-    task_info info_;
+    std::size_t queue_ = 0;
+    task_info info_;   // of the first task
+    std::string line_; // of stderr, for the log; it has not ended yet
     end_function on_end_;
     body_file file_; // if an argument names it
     std::shared_ptr<command_output::part> printed_;

@@ -100,6 +100,8 @@ desk::run_result to_run_result(const child_result& result, const desk::exit_stat
     desk::run_result told{.what = judge(result, stop_codes), .wall_time = result.wall_time};
     if (told.what != verdict::failed) {
         told.error = describe(result);
+        if (result.how == ending::exited)
+            told.exit_status = result.exit_code;
         return told;
     }
     told.error = explain(result);

@@ -2,9 +2,7 @@
 
 #include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
-#include <console/progress.hpp>
 #include <console/terminal.hpp>
-#include <desk/delay.hpp>
 #include <io/escalate.hpp>
 #include <process/descendants.hpp>
 
@@ -21,9 +19,6 @@
 namespace taskwire::tools::worker {
 
 namespace {
-
-constexpr std::chrono::seconds count_interval{2};
-constexpr std::chrono::seconds plain_interval{10};
 
 strand make_strand(asio::io_context& io) {
     return asio::make_strand(asio::any_io_executor(io.get_executor()));
@@ -44,34 +39,33 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       options_(options),
       say_(say),
       family_(std::move(family)),
-      context_(make_advice_context(say.tool(), to, options.queue)),
+      context_(make_advice_context(say.tool(), to, options.queues.front().name)),
       strand_(make_strand(io)),
       watch_(strand_, say, context_, options.shared.reconnect.value_or(reconnect_choice{})),
       how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
       printed_(strand_, out_, say.line()),
-      counts_(clock::now()),
-      rungs_(options.queue, with_delay_rungs(options.retries.delays.times), say,
-             options.failed_queue, safe_policy(options.queue, context_.vhost)),
       carrier_(strand_, make_carrier_options(to, say)),
-      parked_(carrier_, {options.queue, options.failed_queue, !options.shared.must_exist}, say,
-              {[this](const advice& why) { fail(why); },
-               [this](auto time) { rungs_.on_missing(time, rungs::clock::now()); }}),
+      queues_(make_queues()),
       crew_(strand_,
             run_tools{options, say, out_, printed_, family_,
-                      [this](const desk::task_event& what) { on_event(what); }},
-            carrier_, parked_, make_handlers()),
+                      [this](const desk::task_event& what) { on_event(what); },
+                      examine_terminal(STDOUT_FILENO, options.shared.color),
+                      examine_terminal(STDERR_FILENO, options.shared.color)},
+            carrier_, ids_, queues_, make_handlers()),
+      lookout_(strand_, options, say, crew_, watch_, carrier_),
       idle_(strand_, options.exit_when_empty, options.exit_when_idle,
-            {[this] { return tasks().is_idle(); }, [this] { return tasks().activity(); },
-             [this] { return is_all_empty(); }}),
+            {[this] {
+                 return tasks().is_idle() && !(options_.exit_when_idle && tasks().is_throttled());
+             },
+             [this] { return tasks().activity(); }, [this] { return is_all_empty(); }}),
       changed_(strand_),
       time_over_(strand_),
       drain_over_(strand_),
       settle_over_(strand_),
-      redraw_(strand_),
       next_check_(strand_),
       signals_(strand_),
-      status_(options.is_batch()) {
+      status_(options.has_goal()) {
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         out_.before_write([this] { say_.line().erase(); });
@@ -81,6 +75,7 @@ int worker::run() {
     signals_.start([this](int number) { on_signal(number); });
     const auto on_end = [this](const std::exception_ptr& fault) {
         signals_.stop();
+        lookout_.stop();
         carrier_.close();
         family_->stop();
         say_.line().detach();
@@ -88,8 +83,9 @@ int worker::run() {
     };
     asio::co_spawn(strand_, work(), asio::bind_cancellation_slot(stop_starting_.slot(), on_end));
     io_.run();
-    if (rungs_.lost() > 0)
-        status_.on_vanished();
+    for (const work_queue& each : queues_)
+        if (each.waiting.lost() > 0)
+            status_.on_vanished();
     return status_.value(tasks());
 }
 
@@ -98,6 +94,22 @@ client_options worker::make_client_options(const connect_options& to) {
     result.connect = to;
     result.recovery.reconnect_for = options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
     result.on_event = [this](const any_client_event& event) { on_connection_event(event); };
+    return result;
+}
+
+work_queues worker::make_queues() {
+    work_queues result;
+    for (const queue_choice& each : options_.queues)
+        result.emplace_back(each, options_, carrier_, ids_, say_,
+                            [this](const advice& why) { fail(why); });
+    return result;
+}
+
+/// "'mails', 'thumbs'"
+std::string worker::queue_names() const {
+    std::string result;
+    for (const work_queue& each : queues_)
+        result += fmt::format("{}'{}'", result.empty() ? "" : ", ", each.name);
     return result;
 }
 
@@ -131,7 +143,7 @@ asio::awaitable<void> worker::work() {
     const bool has_worked = state_ == state::working;
     co_await finish();
     if (has_worked)
-        summarize();
+        lookout_.summarize(out_.written());
 }
 
 asio::awaitable<void> worker::open() {
@@ -141,57 +153,63 @@ asio::awaitable<void> worker::open() {
         watch_.on_ended();
         on_connection_ended(why);
     });
-    std::function<asio::awaitable<void>()> prepare = [this] { return prepare_queue(); };
-    co_await watch_.repeat_until_done(std::move(prepare));
+    using step = std::function<asio::awaitable<void>()>;
+    for (std::size_t each = 0; each < queues_.size() && !status_.has_fault(); ++each) {
+        context_ = queues_[each].context; // for the advice, if this throws
+        step prepare = [this, each] { return prepare_queue(queues_[each]); };
+        co_await watch_.repeat_until_done(std::move(prepare), queues_[each].name);
+    }
     if (!status_.has_fault() && !options_.command.empty())
-        co_await parked_.check_permission();
-    if (!status_.has_fault()) {
-        std::function<asio::awaitable<void>()> consume = [this] { return crew_.open(client_); };
-        co_await watch_.repeat_until_done(std::move(consume));
+        co_await queues_.front().copies.check_permission();
+    for (std::size_t each = 0; each < queues_.size() && !status_.has_fault(); ++each) {
+        context_ = queues_[each].context;
+        step consume = [this, each] { return crew_.open(client_, each); };
+        co_await watch_.repeat_until_done(std::move(consume), queues_[each].name);
     }
 }
 
-asio::awaitable<void> worker::prepare_queue() {
-    const bool is_there = co_await may_exist(client_, options_.queue);
+asio::awaitable<void> worker::prepare_queue(const work_queue& queue) {
+    const bool is_there = co_await may_exist(client_, queue.name);
     if (is_there) {
-        co_await refuse_stream();
-        co_await check_failed_queue();
+        co_await refuse_stream(queue);
+        co_await check_failed_queue(queue);
     } else if (options_.shared.must_exist) {
-        fail(to_int(exit_code::configuration),
-             fmt::format("queue '{}' does not exist", options_.queue),
+        fail(to_int(exit_code::configuration), fmt::format("queue '{}' does not exist", queue.name),
              "leave out --must-exist to have it created");
     } else {
-        co_await create_failed_queue(client_, options_.failed_queue);
-        co_await create_work_queue(client_, options_.queue, options_.shared.type,
-                                   options_.failed_queue);
-        say_.info(fmt::format("created queue '{}', and '{}' for tasks that fail", options_.queue,
-                              options_.failed_queue));
+        co_await create_failed_queue(client_, queue.failed);
+        co_await create_work_queue(client_, queue.name, options_.shared.type, queue.failed);
+        say_.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
+                              queue.failed));
     }
 }
 
-asio::awaitable<void> worker::check_failed_queue() {
+asio::awaitable<void> worker::check_failed_queue(const work_queue& queue) {
     if (!options_.shared.must_exist || options_.command.empty())
         co_return;
-    const bool is_there = co_await may_exist(client_, options_.failed_queue);
+    const bool is_there = co_await may_exist(client_, queue.failed);
     if (!is_there) {
         fail(to_int(exit_code::configuration),
-             fmt::format("queue '{}', for tasks that fail, does not exist", options_.failed_queue),
+             fmt::format("queue '{}', for tasks that fail, does not exist", queue.failed),
              "leave out --must-exist to have it created, or name one with --failed-queue");
     }
 }
 
-asio::awaitable<void> worker::refuse_stream() {
-    const auto is_log = co_await is_stream(client_, options_.queue);
+asio::awaitable<void> worker::refuse_stream(const work_queue& queue) {
+    const auto is_log = co_await is_stream(client_, queue.name);
     if (is_log.value_or(false))
-        fail_for_stream();
+        fail(to_int(exit_code::configuration),
+             fmt::format("'{}' is a stream, which gives every task to every worker and keeps it",
+                         queue.name),
+             "tasks need a quorum or a classic queue");
 }
 
 void worker::start_intakes() {
     state_ = state::working;
-    say_.detail(fmt::format("working on '{}' at {}", options_.queue, context_.hosts));
+    say_.detail(fmt::format("working on {} at {}", queue_names(), context_.hosts));
     crew_.start();
     asio::co_spawn(strand_, watch_idle(), escalate);
-    asio::co_spawn(strand_, show_status(), escalate);
+    lookout_.on_working();
     asio::co_spawn(strand_, watch_rungs(), escalate);
 }
 
@@ -204,76 +222,12 @@ asio::awaitable<void> worker::watch_idle() {
     }
 }
 
-/// A task moves from a rung to the queue, so the queue counts after the rungs. It is asked before,
-/// too: while it has tasks, nobody needs to know of the rungs.
-asio::awaitable<bool> worker::is_all_empty() {
-    if (clock::now() < returning_until_)
-        co_return false;
-    try {
-        bool is_empty = co_await is_queue_empty();
-        if (is_empty)
-            is_empty = co_await are_rungs_empty();
-        if (is_empty)
-            is_empty = co_await is_queue_empty();
-        if (is_empty)
-            is_empty = co_await are_retries_back();
-        co_return is_empty;
-    } catch (const error& fault) {
-        if (fault.code() == reply_code::access_refused)
-            fail_for_lack_of_sight(advise(fault, context_).problem);
-        co_return false; // the intake's end will be reported
-    }
-}
-
-/// False while the broker may still hold tasks that it counts nowhere; see expected_tasks. If
-/// others consume the queue, too, they may have got them.
-asio::awaitable<bool> worker::are_retries_back() {
-    const std::size_t count = tasks().late_retry_count(clock::now());
-    if (count == 0)
-        co_return true;
-    const queue_answer answer = co_await survey(carrier_, options_.queue);
-    const auto* counts = std::get_if<queue_counts>(&answer);
-    if (counts != nullptr && counts->consumers > crew_.intakes().size())
-        co_return true;
-    const std::string which =
-        count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
-    if (const std::size_t lost = crew_.give_up_retries(); lost > 0) {
-        say_.error(fmt::format("{} due again, but never came back", which),
-                   "see whether they are in a queue: rabbitmqctl list_queues name messages");
-        status_.on_fault(to_int(exit_code::failed_tasks));
-        co_return true;
-    }
-    say_.warning_once(
-        fmt::format("waiting: {} due again, but '{}' was full or away; the broker tries "
-                    "again every three minutes",
-                    which, options_.queue));
-    co_return false;
-}
-
-/// The end that was asked for would never come.
-void worker::fail_for_lack_of_sight(const std::string& why) {
-    const std::string remedy =
-        fmt::format("the rights that it needs are printed by: taskwire-worker topology --print "
-                    "ctl {}",
-                    shell_operands({options_.queue}));
-    fail(to_int(exit_code::no_permission), "cannot see whether tasks are left: " + why, remedy);
-}
-
-/// If the crew has all channels that the user may open, it lends one: it has nothing to do.
-asio::awaitable<bool> worker::are_rungs_empty() {
-    bool are_empty = co_await rungs_.are_empty(carrier_);
-    if (carrier_.lacks_channel()) {
-        const std::function<asio::awaitable<void>()> look = [&]() -> asio::awaitable<void> {
-            are_empty = co_await rungs_.are_empty(carrier_);
-        };
-        co_await crew_.lend_channel(look);
-    }
-    co_return are_empty;
-}
-
 asio::awaitable<void> worker::watch_rungs() {
     while (state_ == state::working) {
-        next_check_.expires_at(rungs_.next_check(clock::now()));
+        auto first = clock::time_point::max();
+        for (const work_queue& each : queues_)
+            first = std::min(first, each.waiting.next_check(clock::now()));
+        next_check_.expires_at(first);
         std::error_code stopped;
         co_await next_check_.async_wait(asio::redirect_error(asio::use_awaitable, stopped));
         if (stopped || !watch_.is_connected())
@@ -283,68 +237,11 @@ asio::awaitable<void> worker::watch_rungs() {
 }
 
 asio::awaitable<void> worker::check_rungs() {
-    try {
-        co_await rungs_.check(carrier_);
-    } catch (const error& refusal) {
-        say_.detail(fmt::format("cannot look at the tasks that wait: {}", refusal.what()));
-    }
-}
-
-asio::awaitable<bool> worker::is_queue_empty() {
-    if (!tasks().returned_count())
-        co_return false;
-    bool is_empty = false; // nobody can tell while all are paused
-    for (const intake* each : crew_.intakes()) {
-        if (each->is_paused())
-            continue; // others take the tasks
-        // An intake that is opening again may have returned a task to the queue.
-        if (!each->is_open())
-            co_return false;
-        is_empty = co_await each->is_queue_empty();
-        if (!is_empty)
-            break;
-    }
-    co_return is_empty;
-}
-
-asio::awaitable<void> worker::show_status() {
-    const bool is_plain = options_.shared.progress == progress_choice::plain;
-    auto counted_at = clock::now() - count_interval;
-    while (state_ == state::working && (is_plain || say_.line().enabled())) {
-        redraw_.expires_after(is_plain ? std::chrono::milliseconds(plain_interval)
-                                       : redrawn_line::interval);
-        std::error_code stopped;
-        co_await redraw_.async_wait(asio::redirect_error(asio::use_awaitable, stopped));
-        if (stopped || state_ != state::working)
-            break;
-        if (clock::now() - counted_at >= count_interval && watch_.is_connected()) {
-            counted_at = clock::now();
-            try {
-                const queue_answer answer = co_await survey(carrier_, options_.queue);
-                const auto* counts = std::get_if<queue_counts>(&answer);
-                ready_ = counts != nullptr ? std::optional(counts->ready) : std::nullopt;
-            } catch (const error&) { // the user may not ask
-                ready_.reset();
-            }
-        }
-        worker_status status;
-        status.ok = counts_.done();
-        if (counts_.retried() > 0) {
-            status.retried = counts_.retried();
-            status.next_retry_in = counts_.next_retry_in(clock::now());
-        }
-        status.failed = counts_.failed();
-        status.slots = options_.command.empty() ? 1 : options_.jobs;
-        status.busy = std::min(tasks().busy_count(), status.slots);
-        status.ready = ready_;
-        status.rate_per_s = counts_.rate_per_s(clock::now());
-        status.is_connected = watch_.is_connected();
-        status.paused = tasks().is_paused();
-        if (is_plain) {
-            say_.plain(render(status, 1000));
-        } else if (state_ == state::working) {
-            const terminal screen = examine_terminal(STDERR_FILENO, options_.shared.color);
-            say_.line().update(render(status, screen.width), clock::now());
+    for (work_queue& each : queues_) {
+        try {
+            co_await each.waiting.check(carrier_);
+        } catch (const error& refusal) {
+            say_.detail(fmt::format("cannot look at the tasks that wait: {}", refusal.what()));
         }
     }
 }

@@ -9,12 +9,9 @@
 #include <io/output.hpp>
 #include <io/wake_up.hpp>
 #include <worker/crew.hpp>
-#include <worker/event_text.hpp>
 #include <worker/idle_watch.hpp>
+#include <worker/lookout.hpp>
 #include <worker/options.hpp>
-#include <worker/parking.hpp>
-#include <worker/rungs.hpp>
-#include <worker/statistics.hpp>
 
 #include <asio/cancellation_signal.hpp>
 #include <asio/io_context.hpp>
@@ -48,34 +45,35 @@ class worker {
 
     // worker.cpp: the course of a run
     client_options make_client_options(const connect_options& to);
+    work_queues make_queues();
+    std::string queue_names() const;
     asio::awaitable<void> work();
     asio::awaitable<void> open();
-    asio::awaitable<void> prepare_queue();
-    asio::awaitable<void> check_failed_queue();
-    asio::awaitable<void> refuse_stream();
+    asio::awaitable<void> prepare_queue(const work_queue& queue);
+    asio::awaitable<void> check_failed_queue(const work_queue& queue);
+    asio::awaitable<void> refuse_stream(const work_queue& queue);
     void start_intakes();
     asio::awaitable<void> watch_idle();
-    asio::awaitable<bool> is_all_empty();
-    asio::awaitable<bool> is_queue_empty();
-    asio::awaitable<bool> are_rungs_empty();
-    asio::awaitable<bool> are_retries_back();
-    void fail_for_lack_of_sight(const std::string& why);
     asio::awaitable<void> watch_rungs();
     asio::awaitable<void> check_rungs();
-    asio::awaitable<void> show_status();
+
+    // worker_empty.cpp: whether tasks are left
+    asio::awaitable<bool> is_all_empty();
+    asio::awaitable<bool> is_queue_empty(std::size_t queue);
+    asio::awaitable<bool> are_rungs_empty(rungs& which);
+    asio::awaitable<bool> are_retries_back();
+    void fail_for_lack_of_sight(const work_queue& queue, const error& refusal);
 
     // worker_finish.cpp: its end in order
     asio::awaitable<void> finish();
     asio::awaitable<void> close();
-    void summarize();
 
     // worker_ends.cpp: what ends it
     crew::handlers make_handlers();
     void on_event(const desk::task_event& what);
-    void on_task_end(const desk::task_end& end);
-    void on_overdue(const error& why, const std::string& task_id);
-    void on_lost(const error& why);
-    void fail_for_stream();
+    void on_task_end(rungs& waiting, const desk::task_end& end);
+    void on_overdue(std::size_t queue, const error& why, const std::string& task_id);
+    void on_lost(const work_queue& queue, const error& why);
     void on_connection_event(const any_client_event& event);
     void on_connection_ended(const close_reason& why);
     void on_output_failure(std::error_code why);
@@ -108,17 +106,16 @@ class worker {
     client_options how_;
     output out_;
     command_output printed_;
-    statistics counts_;
-    rungs rungs_;
     carrier carrier_;
-    parking parked_;
+    uuid_source ids_;
+    work_queues queues_;
     crew crew_;
+    lookout lookout_;
     idle_watch idle_;
     wake_up changed_;
     asio::steady_timer time_over_;
     asio::steady_timer drain_over_;
     asio::steady_timer settle_over_;
-    asio::steady_timer redraw_;
     asio::steady_timer next_check_; // of the rungs
     end_signals signals_;
     asio::cancellation_signal stop_starting_;
@@ -134,7 +131,6 @@ class worker {
     bool is_drain_timed_ = false;                 // --drain-timeout has begun
     clock::time_point returning_until_ = {};      // what the broker has taken back
     std::optional<clock::time_point> stopped_at_; // told to end, by a signal or --max-time
-    std::optional<std::uint32_t> ready_;          // in the queue, some seconds ago
 };
 
 } // namespace taskwire::tools::worker

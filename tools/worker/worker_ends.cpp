@@ -41,42 +41,26 @@ bool is_channel_error(const error& why) {
 crew::handlers worker::make_handlers() {
     return {
         .on_idle = [this] { changed(); },
-        .on_overdue = [this](const error& why,
-                             const std::string& task_id) { on_overdue(why, task_id); },
+        .on_overdue = std::bind_front(&worker::on_overdue, this),
         .on_away =
-            [this](const error& refusal) {
-                if (!watch_.may_await_queue(refusal))
-                    fail(advise(refusal, context_));
+            [this](const work_queue& queue, const error& refusal) {
+                if (!watch_.may_await_queue(refusal, queue.name))
+                    fail(advise(refusal, queue.context));
             },
-        .on_back = [this] { watch_.on_queue_back(); },
-        .on_lost = [this](const error& why) { on_lost(why); },
+        .on_back = [this](const work_queue& queue) { watch_.on_queue_back(queue.name); },
+        .on_lost = std::bind_front(&worker::on_lost, this),
     };
 }
 
 void worker::on_event(const desk::task_event& what) {
-    const event_line line = describe(what, {options_.failed_queue, options_.ack_deadline});
-    switch (line.level) {
-    case event_level::silent:
-        break;
-    case event_level::detail:
-        say_.detail(line.text);
-        break;
-    case event_level::info:
-        say_.info(line.text);
-        break;
-    case event_level::warning:
-        say_.warning(line.text);
-        break;
-    case event_level::error:
-        say_.error(line.text, what.remedy);
-        break;
-    }
+    rungs& waiting = queues_[what.from.value_or(0)].waiting;
+    lookout_.on_event(what);
     status_.on_event(what, tasks());
     switch (what.what) {
     case desk::task_event::kind::over:
-        return on_task_end(what.end);
+        return on_task_end(waiting, what.end);
     case desk::task_event::kind::delayed:
-        return rungs_.on_retry(what.time, rungs::clock::now());
+        return waiting.on_retry(what.time, rungs::clock::now());
     case desk::task_event::kind::command_unusable:
         return fail(to_int(exit_code::configuration),
                     fmt::format("'{}': {}", options_.command.front(), what.error),
@@ -86,21 +70,20 @@ void worker::on_event(const desk::task_event& what) {
     }
 }
 
-void worker::on_task_end(const desk::task_end& end) {
+void worker::on_task_end(rungs& waiting, const desk::task_end& end) {
     using desk::task_fate;
-    counts_.add(end, statistics::clock::now());
     if (end.fate == task_fate::retried) {
-        rungs_.on_retry(end.rung, rungs::clock::now(), end.retry_in);
+        waiting.on_retry(end.rung, rungs::clock::now(), end.retry_in);
         if (next_check_.expiry() > clock::now() + end.retry_in)
             next_check_.cancel(); // it would be too late
     }
     if (end.fate == task_fate::failed && options_.retries.at_end == desk::next_step::keep)
-        rungs_.on_kept();
+        waiting.on_kept();
 }
 
-void worker::on_overdue(const error& why, const std::string& task_id) {
+void worker::on_overdue(std::size_t queue, const error& why, const std::string& task_id) {
     returning_until_ = clock::now() + return_time_max;
-    advice what = advise(why, context_);
+    advice what = advise(why, queues_[queue].context);
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())
             return say_.detail("the broker has cancelled the consumer; consuming again");
@@ -110,24 +93,24 @@ void worker::on_overdue(const error& why, const std::string& task_id) {
     on_event({.what = desk::task_event::kind::taken_back,
               .task = task_id,
               .error = what.problem,
-              .remedy = what.remedy});
+              .remedy = what.remedy,
+              .from = queue});
 }
 
-void worker::on_lost(const error& why) {
+void worker::on_lost(const work_queue& queue, const error& why) {
     if (state_ == state::closing || is_lost_)
         return;
     if (why.code() == reply_code::not_found && !is_away(why)) {
-        fail(to_int(exit_code::configuration),
-             fmt::format("queue '{}' was deleted", options_.queue),
+        fail(to_int(exit_code::configuration), fmt::format("queue '{}' was deleted", queue.name),
              "start again to have it created");
         if (const std::string running = running_tasks(); !running.empty())
             say_.info("waiting for " + running);
     } else if (why.code() == errc::consumer_cancelled) {
         fail(to_int(exit_code::unavailable),
-             fmt::format("the broker has cancelled the consumer of queue '{}'", options_.queue),
+             fmt::format("the broker has cancelled the consumer of queue '{}'", queue.name),
              "--on-cancel retry consumes again");
     } else if (is_away(why) || is_channel_error(why)) {
-        fail(advise(why, context_));
+        fail(advise(why, queue.context));
     } else {
         // The connection has ended; every channel reports it.
         on_connection_ended(why.reason() != nullptr ? *why.reason()
@@ -135,19 +118,14 @@ void worker::on_lost(const error& why) {
     }
 }
 
-void worker::fail_for_stream() {
-    fail(to_int(exit_code::configuration),
-         fmt::format("'{}' is a stream, which gives every task to every worker and keeps it",
-                     options_.queue),
-         "tasks need a quorum or a classic queue");
-}
-
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
     if (std::holds_alternative<client_event::lost>(event))
         crew_.tell(&desk::desk::connection_lost);
-    if (std::holds_alternative<client_event::recovered>(event))
+    if (std::holds_alternative<client_event::recovered>(event)) {
         crew_.on_connection_back();
+        lookout_.on_reconnected();
+    }
 }
 
 void worker::on_connection_ended(const close_reason& why) {
@@ -217,6 +195,7 @@ void worker::die(int number) {
 /// `with_surplus`: tasks in flight are still worked on.
 void worker::drain(bool with_surplus) {
     crew_.tell(&desk::desk::drain, with_surplus);
+    lookout_.on_draining();
     if (options_.drain_timeout && !std::exchange(is_drain_timed_, true))
         call_after(drain_over_, *options_.drain_timeout, &worker::on_drain_time_over);
     changed();

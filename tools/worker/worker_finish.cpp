@@ -1,14 +1,7 @@
 #include <worker/worker.hpp>
 
-#include <console/summary.hpp>
-#include <units/duration.hpp>
-#include <units/number.hpp>
-
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
-#include <fmt/format.h>
-
-#include <algorithm>
 
 namespace taskwire::tools::worker {
 
@@ -50,7 +43,7 @@ asio::awaitable<void> worker::finish() {
     time_over_.cancel();
     drain_over_.cancel();
     settle_over_.cancel();
-    redraw_.cancel();
+    lookout_.on_closing();
     next_check_.cancel();
     co_await close();
     say_.line().erase();
@@ -68,26 +61,6 @@ asio::awaitable<void> worker::close() {
         std::error_code lost; // fail() has told
         co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
     }
-}
-
-void worker::summarize() {
-    const auto now = clock::now();
-    if (options_.command.empty()) {
-        const auto elapsed = counts_.elapsed(now);
-        const double s = static_cast<double>(std::max<std::int64_t>(elapsed.count(), 1)) / 1000.0;
-        std::string line =
-            fmt::format("{} written in {}", counts_.done(), format_duration(elapsed));
-        if (counts_.done() > 0) {
-            line += fmt::format(" ({}, {})", format_rate(static_cast<double>(counts_.done()) / s),
-                                format_byte_rate(static_cast<double>(out_.written()) / s));
-        }
-        return say_.plain(line);
-    }
-    worker_summary summary = counts_.summarize(now, options_.jobs);
-    summary.failed_queue = options_.failed_queue;
-    if (tasks().is_paused())
-        say_.warning("ended while every task failed; see why before you start it again");
-    say_.plain(render(summary));
 }
 
 } // namespace taskwire::tools::worker

@@ -67,19 +67,21 @@ void task_book::on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t
     check(attempt <= known.next_from.size() + 1, "no attempt is left out");
 }
 
+bool task_book::has_deadly() const {
+    return std::ranges::any_of(entries_, [](const entry& each) { return each.plan.is_deadly; });
+}
+
 void task_book::judge(bool in_peace, bool are_alone, const tools::desk::ladder& rules) const {
-    const bool has_deadly = std::any_of(entries_.begin(), entries_.end(),
-                                        [](const entry& each) { return each.plan.is_deadly; });
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
         if (!in_peace)
             continue;
-        if (has_deadly && !are_alone)
+        if (has_deadly() && !are_alone)
             continue; // a task may die with another
         const bool fails =
             each.plan.is_deadly ||
             each.plan.failure_count >= (each.plan.exit_status == 65 ? 1 : *rules.attempt_limit());
-        check(has_deadly || each.lost_runs == 0, "no run is lost while nothing dies");
+        check(has_deadly() || each.lost_runs == 0, "no run is lost while nothing dies");
         check(each.is_kept == fails, "only tasks that fail to the end are kept as failed");
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();

@@ -18,6 +18,8 @@ struct task_plan {
     bool is_deadly = false;          ///< its command kills its worker
     int exit_status = 1;             ///< of its failures
     bool has_id = true;
+    std::size_t queue = 0;
+    bool fits_batch = true;
     time_point published_at;
     std::chrono::milliseconds delay{0};
 };
@@ -28,6 +30,7 @@ class task_book {
     task_book(const surroundings& all, const std::vector<task_plan>& plans);
 
     const task_plan& plan(std::uint32_t task) const { return of(task).plan; }
+    bool has_deadly() const;
     std::uint32_t size() const { return static_cast<std::uint32_t>(entries_.size()); }
 
     // the broker's copies of the task
@@ -46,7 +49,7 @@ class task_book {
     void on_begun(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs);
     /// `pause_min`: until the next attempt.
     void on_failed(std::uint32_t task, std::uint64_t attempt, duration pause_min);
-    /// A stop of its worker has ended the run, which counts for nothing.
+    /// The run counts for nothing: a stop of its worker has ended it, or its batch has failed.
     void on_stopped(std::uint32_t task) { --of(task).begun; }
     void on_done(std::uint32_t task);
     /// It is in the failed queue.

@@ -66,6 +66,7 @@ void broker::put(const std::string& name, message what) {
             what.expiration.count() > 0 ? std::min(what.expiration, to.time) : to.time;
         what.expires_at = time_.now() + time;
     }
+    what.ready_at = time_.now();
     to.ready.push_back(std::move(what));
     if (name == tasks)
         deliver();
@@ -124,35 +125,51 @@ void broker::consume(session which, consumer how) {
     deliver();
 }
 
-std::uint64_t broker::hand_out(session to, const std::string& from) {
+std::uint64_t broker::hand_out(session to, const std::string& from, std::ptrdiff_t at) {
     auto& ready = queues_.at(from).ready;
-    unacked_.emplace(++last_number_, unacked{to, from, std::move(ready.front())});
-    ready.pop_front();
+    unacked_.emplace(++last_number_, unacked{to, from, std::move(ready.begin()[at])});
+    ready.erase(ready.begin() + at);
     return last_number_;
+}
+
+std::ptrdiff_t broker::first_of(std::size_t number) const {
+    const auto& ready = queues_.at(tasks).ready;
+    const auto queue_of = [this](const message& each) { return book_.plan(each.task).queue; };
+    return std::ranges::find(ready, number, queue_of) - ready.begin();
+}
+
+time_point broker::ready_since(std::size_t number) const {
+    const auto& ready = queues_.at(tasks).ready;
+    const auto at = first_of(number);
+    return at == std::ssize(ready) ? never : ready.begin()[at].ready_at;
 }
 
 /// To the consumers in turn.
 void broker::deliver() {
     auto& ready = queues_.at(tasks).ready;
-    const auto is_free = [this](session which) {
-        return std::none_of(unacked_.begin(), unacked_.end(),
-                            [&](const auto& each) { return each.second.by == which; });
+    const auto held_by = [this](session which) {
+        return static_cast<std::size_t>(std::ranges::count_if(
+            unacked_, [&](const auto& each) { return each.second.by == which; }));
     };
     for (std::size_t left = consumers_.size(); left > 0 && !ready.empty(); --left) {
         auto next = consumers_.upper_bound(served_);
         if (next == consumers_.end())
             next = consumers_.begin();
         served_ = next->first;
-        if (!is_free(served_))
+        const auto at = first_of(next->second.queue);
+        if (at == std::ssize(ready) || held_by(served_) >= next->second.prefetch_count)
             continue;
-        const auto number = hand_out(served_, tasks);
+        left = consumers_.size() + 1;
+        const auto number = hand_out(served_, tasks, at);
         next->second.on_delivery({number, unacked_.at(number).what});
         if (how_.ack_timeout.count() == 0)
             continue;
         time_.after(how_.ack_timeout, [this, which = served_, number] {
             if (!unacked_.contains(number))
                 return;
-            book_.on_overdue(unacked_.at(number).what.task);
+            for (const auto& [tag, each] : unacked_)
+                if (each.by == which)
+                    book_.on_overdue(each.what.task);
             const auto late = consumers_.find(which);
             const auto tell =
                 late == consumers_.end() ? timeline::action{} : late->second.on_overdue;
@@ -199,6 +216,7 @@ void broker::give_back(place which, bool is_failure) {
     what.delivery_count += is_failure ? 1 : 0;
     ++what.acquired_count;
     auto& to = queues_.at(from);
+    what.ready_at = time_.now();
     to.ready.push_front(std::move(what));
     if (to.time.count() > 0)
         expire(from);

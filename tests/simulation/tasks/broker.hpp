@@ -34,6 +34,7 @@ struct message {
     std::uint64_t delivery_count = 0; ///< that were lost
     std::uint64_t acquired_count = 0; ///< the same with those that were returned
     time_point expires_at = never;
+    time_point ready_at = {};
     std::optional<tools::rung_exit> death = {};
 };
 
@@ -53,6 +54,8 @@ class broker {
     struct consumer {
         std::function<void(const delivery&)> on_delivery;
         std::function<void()> on_overdue; ///< its channel was closed
+        std::size_t queue = 0;
+        std::size_t prefetch_count = 1;
     };
     struct settings {
         bool counts_deliveries = true; ///< the queue of tasks is a quorum queue
@@ -77,7 +80,7 @@ class broker {
     void lose_leases();
     bool has(const std::string& name) const { return queues_.contains(name); }
 
-    /// From the queue of tasks, one at a time.
+    /// From a queue of tasks.
     void consume(session which, consumer how);
     void cancel(session which) { consumers_.erase(which); }
     /// Returns the turn of the oldest copy in the queue of a lease. Removes it if that is not above
@@ -94,9 +97,12 @@ class broker {
     bool has_leader(const std::string& name) const;
     std::size_t ready_count(const std::string& name) const { return queues_.at(name).ready.size(); }
 
+    /// Since when that queue of tasks has had its first one ready; `never` if it is empty.
+    time_point ready_since(std::size_t number) const;
     bool is_idle() const;
     bool has_leases() const;
 
+    /// All queues of tasks in one row: its plan says to which a task belongs.
     static constexpr const char* tasks = "tasks";
     static constexpr const char* failed = "tasks.failed";
 
@@ -117,7 +123,9 @@ class broker {
     void give_back(place which, bool is_failure = true);
     void put(const std::string& name, message what);
     void expire(const std::string& name);
-    std::uint64_t hand_out(session to, const std::string& from);
+    std::uint64_t hand_out(session to, const std::string& from, std::ptrdiff_t at = 0);
+    /// The place of the first task of that queue in the row; behind its end if there is none.
+    std::ptrdiff_t first_of(std::size_t number) const;
 
     timeline& time_;
     task_book& book_;

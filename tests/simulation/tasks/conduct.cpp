@@ -10,12 +10,13 @@ using tools::desk::verdict;
 namespace order = tools::desk::order;
 
 void conduct::on_delivery(number which, std::size_t channel, const message& what) {
-    hand_.emplace(which, delivered{what, channel});
+    hand_.emplace(which, delivered{what, channel, time_.now()});
 }
 
 void conduct::on_ended(number task, const tools::desk::run_result& how) {
     delivered& known = hand_.at(task);
     known.slot.reset();
+    known.has_stumbled = how.what == verdict::start_again && !known.is_in_batch;
     has_left_work_ = has_left_work_ || (known.is_terminated && is_stopped_);
     if (how.what != verdict::done || known.is_terminated)
         return;
@@ -43,7 +44,49 @@ bool conduct::may_be_overdue(std::uint32_t task) const {
 }
 
 void conduct::see(const order::run& what) {
-    delivered& known = hand_.at(what.task);
+    std::vector<number> members = what.batch;
+    members.push_back(what.task);
+    const delivered& first = hand_.at(what.task);
+    const auto queue = book_.plan(first.what.task).queue;
+    check(members.size() <= options_.prefetch_count, "no batch is larger than was asked for");
+    if (!first.has_stumbled)
+        judge_rate(members.size());
+    if (!first.is_counted && what.lost_runs == 0)
+        judge_order(queue);
+    for (const number each : members) {
+        const delivered& known = hand_.at(each);
+        const task_plan& plan = book_.plan(known.what.task);
+        const bool is_fresh = !known.is_counted && known.what.attempt == 1 &&
+                              !known.what.is_redelivered && !known.what.is_marked;
+        check(what.batch.empty() || (is_fresh && plan.fits_batch && plan.queue == queue),
+              "a batch has only fresh tasks of one queue");
+        check(!known.is_in_batch || what.is_again, "a task of a failed batch may have run");
+        see_begin(each, what);
+    }
+    for (const number each : members) {
+        hand_.at(each).slot = what.slot;
+        hand_.at(each).is_in_batch = !what.batch.empty();
+    }
+}
+
+/// The first task of a batch keeps the rate; the others make later ones wait.
+void conduct::judge_rate(std::size_t count) {
+    auto since = std::ssize(begins_);
+    for (const time_point each : begins_)
+        check(options_.rate.interval * (since-- + 1 - options_.rate.burst) <= time_.now() - each,
+              "tasks begin no faster than the rate and its burst allow");
+    used_at_ = time_.now();
+    begins_.insert(begins_.end(), count, time_.now());
+}
+
+void conduct::judge_order(std::size_t queue) const {
+    for (std::size_t higher = 0; higher < queue && host_ != nullptr && options_.is_strict; ++higher)
+        check(host_->ready_since(higher) > time_.now() - 200ms,
+              "no task begins while one of a higher queue is ready");
+}
+
+void conduct::see_begin(number task_number, const order::run& what) {
+    delivered& known = hand_.at(task_number);
     const auto task = known.what.task;
     const auto limit = options_.retries.lost_run_count_max;
     // Of a task with copies there may be two, and each runs.
@@ -68,15 +111,17 @@ void conduct::see(const order::run& what) {
         check(!is_unique || each.is_terminated || each.what.task != task,
               "a worker knows a task that it runs");
     }
-    known.slot = what.slot;
+    known.is_terminated = false;
 }
 
 void conduct::see(const order::terminate& what) {
-    delivered& known = hand_.at(what.task);
-    check(known.must_end || is_stopped_ || options_.kills_on_loss ||
+    const delivered& known = hand_.at(what.task);
+    check(known.slot && !known.is_terminated, "a command is terminated once, while it runs");
+    check(known.must_end || known.is_in_batch || is_stopped_ || options_.kills_on_loss ||
               !book_.plan(known.what.task).has_id || may_be_overdue(known.what.task),
           "a command runs on while its task can be known again");
-    known.is_terminated = true;
+    for (auto& [which, each] : hand_)
+        each.is_terminated = each.is_terminated || each.slot == known.slot;
 }
 
 void conduct::see(const order::settle& what) {
@@ -89,6 +134,10 @@ void conduct::see(const order::settle& what) {
 
 void conduct::see(const order::copy& what) {
     const message& task = hand_.at(what.task).what;
+    hand_.at(what.task).is_given_back = true;
+    if (what.failure && !hand_.at(what.task).is_counted)
+        used_at_ = time_.now();
+    check(!what.failure || !hand_.at(what.task).is_in_batch, "a batch costs no task an attempt");
     const task_plan& plan = book_.plan(task.task);
     if (what.to == order::copy_place::own_queue)
         check(what.ran_for || !task.is_redelivered, "a task that may have run says so");
@@ -127,14 +176,25 @@ void conduct::on_quiet(std::size_t consumer_count) const {
     for (const auto& [which, each] : hand_)
         check(!each.must_end || each.is_terminated, "a command ends whose task will run elsewhere");
     const auto pause = failure_count_ == options_.failure_count_max ? 1s : 10s;
-    const bool may_pause = is_breaker_open() && time_.now() < failed_at_ + pause;
+    // A task that is kept for its crashes uses the rate, too, though nothing runs.
+    const bool may_pause =
+        (is_breaker_open() && time_.now() < failed_at_ + pause) ||
+        time_.now() < used_at_ + options_.rate.interval * std::int64_t(options_.prefetch_count);
+    for (const auto& [which, each] : hand_) {
+        const bool waits = each.is_open && !each.is_counted && !each.is_given_back &&
+                           !each.what.not_before && !each.what.is_redelivered &&
+                           !each.what.is_marked;
+        check(!waits || host_ == nullptr || !options_.needs_rota() ||
+                  time_.now() <= std::max(each.came_at, used_at_) + options_.batch_wait + 2s,
+              "a task without a slot is not kept from other workers");
+    }
     check(consumer_count > 0 || !hand_.empty() || is_cancelled_ || may_pause,
           "no fresh task waits behind failing ones for longer than the breaker's pause");
 }
 
 void conduct::on_rest(std::size_t consumer_count) const {
     check(hand_.empty(), "a worker forgets what it has settled");
-    check(consumer_count > 0, "an idle worker takes tasks");
+    check(consumer_count >= options_.weights.size(), "an idle worker takes tasks");
     check(task_count_ < options_.task_count_max, "a worker ends after its last task");
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include <desk/desk.hpp>
 
@@ -18,8 +19,10 @@ class conduct {
   public:
     using number = tools::desk::delivery_number;
 
-    conduct(const timeline& time, const task_book& book, const tools::desk::desk_options& options)
-        : time_(time), book_(book), options_(options) {}
+    /// `host`: only if the worker learns at once what happens there.
+    conduct(const timeline& time, const task_book& book, const tools::desk::desk_options& options,
+            const broker* host)
+        : time_(time), book_(book), options_(options), host_(host) {}
 
     // what the desk is told
     void on_delivery(number which, std::size_t channel, const message& what);
@@ -51,6 +54,10 @@ class conduct {
     struct delivered {
         message what;
         std::size_t channel = 0;
+        time_point came_at = {};
+        bool is_given_back = false;
+        bool has_stumbled = false; ///< alone: it has had its turn
+        bool is_in_batch = false;
         std::optional<std::size_t> slot = {}; ///< while its command runs
         bool is_open = true;                  ///< it can be settled
         bool is_counted = false;              ///< for --max-tasks
@@ -59,6 +66,9 @@ class conduct {
         bool has_copy = false;
     };
 
+    void see_begin(number task_number, const tools::desk::order::run& what);
+    void judge_rate(std::size_t count);
+    void judge_order(std::size_t queue) const;
     bool may_be_overdue(std::uint32_t task) const;
     bool is_breaker_open() const {
         return options_.failure_count_max > 0 && failure_count_ >= options_.failure_count_max;
@@ -67,6 +77,9 @@ class conduct {
     const timeline& time_;
     const task_book& book_;
     const tools::desk::desk_options& options_;
+    const broker* host_;
+    std::vector<time_point> begins_;
+    time_point used_at_; ///< a slot was taken last
     std::map<number, delivered> hand_;
     std::set<std::uint32_t> done_; ///< here
     std::uint64_t task_count_ = 0;

@@ -12,7 +12,6 @@ namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
 using std::chrono::milliseconds;
-using tools::desk::channel_phase;
 using tools::desk::copy_result;
 using tools::desk::order::copy_place;
 namespace order = tools::desk::order;
@@ -20,8 +19,8 @@ namespace order = tools::desk::order;
 namespace {
 
 constexpr std::array<const char*, std::variant_size_v<tools::desk::any_order>> order_names{
-    "run",  "terminate", "settle", "forget", "copy",   "drop_copy",
-    "rest", "resume",    "cancel", "lease",  "remove", "tell"};
+    "run",    "terminate", "settle", "forget", "copy", "drop_copy", "rest",
+    "resume", "cancel",    "lease",  "remove", "tell", "look",      "settle_row"};
 
 std::string queue_of(const order::copy& what) {
     return what.to == copy_place::rung        ? rung_of(what.rung)
@@ -43,8 +42,12 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
           all, self_, host, [this] { on_open(); }, [this] { on_lost(); }),
       output_(all, self_, host, {}, {}),
       desk_(options_.desk),
-      judge_(all.time, book, options_.desk),
-      channels_(options_.desk.channel_count) {}
+      judge_(all.time, book, options_.desk, options_.is_undisturbed ? &host : nullptr),
+      channels_(options_.desk.channel_count, {.is_wanted = !options_.desk.needs_rota(),
+                                              .prefetch_count = options_.desk.prefetch_count}) {
+    for (std::size_t number = 0; number < channels_.size(); ++number)
+        set_phase(number, resting_phase(number));
+}
 
 void worker::stop() {
     if (!std::exchange(is_stopped_, true))
@@ -80,63 +83,6 @@ void worker::await_end(int steps_left) {
 
 // --- what happens
 
-void worker::on_open() {
-    desk_.connection_open(options_.is_broker_patient, self_.now());
-    for (std::size_t number = 0; number < channels_.size(); ++number)
-        if (channels_[number].is_wanted)
-            consume(number);
-    carry_out();
-}
-
-void worker::on_lost() {
-    for (std::size_t number = 0; number < channels_.size(); ++number)
-        if (std::exchange(channels_[number].session, 0) != 0)
-            set_phase(number, resting_phase(number));
-    judge_.on_loss({});
-    desk_.connection_lost(self_.now());
-    carry_out();
-}
-
-channel_phase worker::resting_phase(std::size_t channel) const {
-    return channels_[channel].has_ended   ? channel_phase::ended
-           : channels_[channel].is_wanted ? channel_phase::changing
-                                          : channel_phase::at_rest;
-}
-
-void worker::set_phase(std::size_t channel, channel_phase phase) {
-    if (std::exchange(channels_[channel].phase, phase) != phase)
-        desk_.channel_is(channel, phase, self_.now());
-}
-
-void worker::consume(std::size_t channel) {
-    if (input_.session() == 0)
-        return; // it will, once the connection is open
-    const auto session = input_.open_channel();
-    channels_[channel].session = session;
-    set_phase(channel, channel_phase::consuming);
-    const auto back = input_.way_back();
-    input_.send([=, this, &host = host_] {
-        host.consume(session, {[=, this](const delivery& next) {
-                                   back([=, this] { on_delivery(channel, session, next); });
-                               },
-                               [=, this] { back([=, this] { on_overdue(channel, session); }); }});
-    });
-}
-
-/// The broker has closed the channel, and delivers its task again.
-void worker::on_overdue(std::size_t channel, broker::session by) {
-    if (channels_[channel].session != by)
-        return;
-    channels_[channel].session = 0;
-    judge_.on_loss(channel);
-    desk_.channel_overdue(channel, self_.now());
-    if (channels_[channel].is_wanted)
-        consume(channel);
-    else
-        set_phase(channel, resting_phase(channel));
-    carry_out();
-}
-
 void worker::on_delivery(std::size_t channel, broker::session by, const delivery& next) {
     const message& what = next.what;
     tools::desk::task_facts facts{
@@ -150,7 +96,8 @@ void worker::on_delivery(std::size_t channel, broker::session by, const delivery
                  .counted = std::max(what.delivery_count,
                                      std::max<std::uint64_t>(what.acquired_count, 1) - 1)},
         .is_again = what.is_redelivered || what.is_marked,
-        .lease = what.lease};
+        .lease = what.lease,
+        .fits_batch = book_.plan(what.task).fits_batch};
     if (what.not_before)
         facts.delay = tools::reckon_delay(
             std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error),
@@ -167,22 +114,29 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
     const auto found = runs_.find(task);
     if (found == runs_.end() || found->second != run)
         return;
-    const message& what = taken_.at(task).what;
-    const auto& plan = book_.plan(what.task);
-    if (plan.is_deadly)
-        return on_death_();
-    if (what.attempt <= plan.failure_count)
-        return end_run(task,
-                       {.what = tools::desk::verdict::failed, .exit_status = plan.exit_status});
-    book_.on_done(what.task);
+    const auto& members = taken_.at(task).run_with;
+    for (const task_number each : members) {
+        const message& what = taken_.at(each).what;
+        const auto& plan = book_.plan(what.task);
+        if (plan.is_deadly)
+            return on_death_();
+        if (what.attempt <= plan.failure_count)
+            return end_run(task,
+                           {.what = tools::desk::verdict::failed, .exit_status = plan.exit_status});
+    }
+    for (const task_number each : members)
+        book_.on_done(taken_.at(each).what.task);
     end_run(task, {});
 }
 
 void worker::end_run(task_number task, tools::desk::run_result how) {
     runs_.erase(task);
-    if (how.died_of_stop)
-        book_.on_stopped(taken_.at(task).what.task);
-    judge_.on_ended(task, how);
+    const auto& members = taken_.at(task).run_with;
+    for (const task_number each : members) {
+        if (how.died_of_stop || (members.size() > 1 && how.what == tools::desk::verdict::failed))
+            book_.on_stopped(taken_.at(each).what.task);
+        judge_.on_ended(each, how);
+    }
     desk_.ended(task, std::move(how), self_.now());
     carry_out();
 }
@@ -202,7 +156,11 @@ void worker::carry_out() {
             *next);
     }
     is_busy_ = false;
-    if (desk_.deadline() > self_.now())
+    // A channel rests for a moment to change its prefetch.
+    const bool may_resume = options_.desk.has_batches() &&
+                            std::ranges::count(channels_, tools::desk::channel_phase::changing,
+                                               &task_channel::phase) > 0;
+    if (desk_.deadline() > self_.now() && !may_resume)
         judge_.on_quiet(consumer_count());
     if (desk_.deadline() < armed_for_) {
         armed_for_ = desk_.deadline();
@@ -231,12 +189,17 @@ std::size_t worker::consumer_count() const {
 void worker::obey(const order::run& what) {
     const auto run = ++last_number_;
     runs_.insert_or_assign(what.task, run);
+    auto& members = taken_.at(what.task).run_with = what.batch;
+    members.insert(members.begin(), what.task);
     if (all_.roll.chance(options_.stumble_percent))
         return end_run(what.task, {.what = tools::desk::verdict::start_again});
-    const message& task = taken_.at(what.task).what;
-    book_.on_begun(task.task, task.attempt, what.lost_runs);
-    self_.after(book_.plan(task.task).work,
-                [this, task = what.task, run] { on_command_end(task, run); });
+    duration work{};
+    for (const task_number each : members) {
+        const message& task = taken_.at(each).what;
+        book_.on_begun(task.task, task.attempt, what.lost_runs);
+        work = std::max(work, book_.plan(task.task).work);
+    }
+    self_.after(work, [this, task = what.task, run] { on_command_end(task, run); });
 }
 
 void worker::obey(const order::terminate& what) {
@@ -308,46 +271,6 @@ void worker::obey(const order::copy& what) {
                          self_.now());
             carry_out();
         });
-}
-
-void worker::obey(const order::rest& what) {
-    channels_[what.channel].is_wanted = false;
-    rest(what.channel);
-}
-
-void worker::obey(const order::cancel&) {
-    for (std::size_t number = 0; number < channels_.size(); ++number) {
-        channels_[number].is_wanted = false;
-        channels_[number].has_ended = true;
-        rest(number);
-    }
-}
-
-/// Deliveries that cross with the cancel come before its answer.
-void worker::rest(std::size_t channel) {
-    const auto session = channels_[channel].session;
-    if (session == 0)
-        return set_phase(channel, resting_phase(channel));
-    if (channels_[channel].phase == channel_phase::changing)
-        return; // it was told so before
-    set_phase(channel, channel_phase::changing);
-    input_.call([&host = host_, session] { host.cancel(session); },
-                [this, channel, session](bool) {
-                    if (channels_[channel].session != session)
-                        return;
-                    channels_[channel].session = 0;
-                    if (channels_[channel].is_wanted)
-                        consume(channel);
-                    else
-                        set_phase(channel, resting_phase(channel));
-                    carry_out();
-                });
-}
-
-void worker::obey(const order::resume& what) {
-    channels_[what.channel].is_wanted = true;
-    if (channels_[what.channel].session == 0) // else when its cancel is answered
-        consume(what.channel);
 }
 
 } // namespace taskwire::simulation::tasks

@@ -21,6 +21,7 @@ struct worker_options {
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
     duration clock_error{};
+    bool is_undisturbed = false; ///< no fault befalls it, and its connections are quick
     bool is_of_format_1 = false; ///< it neither reads nor writes a delay_note
 };
 
@@ -48,12 +49,14 @@ class worker {
         message what;
         broker::session by = 0;
         std::uint64_t tag = 0;
+        std::vector<task_number> run_with = {}; ///< itself, and the rest of its batch
     };
     struct task_channel {
         broker::session session = 0; ///< 0: it does not consume
         bool is_wanted = true;
+        std::size_t prefetch_count = 1;
         bool has_ended = false;
-        tools::desk::channel_phase phase = tools::desk::channel_phase::changing;
+        tools::desk::channel_phase phase = tools::desk::channel_phase::ended;
     };
 
     // what happens
@@ -78,6 +81,8 @@ class worker {
     void obey(const tools::desk::order::drop_copy& what) { copies_.erase(what.task); }
     void obey(const tools::desk::order::rest& what);
     void obey(const tools::desk::order::resume& what);
+    void obey(const tools::desk::order::look& what);
+    static void obey(const tools::desk::order::settle_row&) { check(false, "rows are of bodies"); }
     void obey(const tools::desk::order::cancel& what);
     void obey(const tools::desk::order::lease& what);
     void obey(const tools::desk::order::remove& what);

@@ -21,7 +21,7 @@ namespace {
 constexpr std::uint32_t events_max = 200'000;
 
 std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
-                                         bool in_peace, bool must_live) {
+                                         bool in_peace, bool must_live, std::size_t queue_count) {
     std::vector<tasks::task_plan> plans(roll.between(1, 8));
     const bool has_long = roll.chance(50);
     const bool has_delayed = roll.chance(40);
@@ -37,7 +37,10 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
         each.failure_count = roll.chance(50) ? 0 : roll.between(1, 5);
         each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
         each.has_id = must_live || roll.chance(85);
-        each.published_at = begin + roll.between(duration{0}, duration{5s});
+        each.queue = roll.below(queue_count);
+        each.fits_batch = roll.chance(90);
+        each.published_at =
+            begin + (roll.chance(30) ? 0s : roll.between(duration{0}, duration{5s}));
         each.delay = milliseconds{has_delayed && roll.chance(50) ? roll.between(1, 90'000) : 0};
     }
     return plans;
@@ -63,12 +66,14 @@ class task_world {
         desk.retries.delays.times = {1s, 10s, 60s};
         desk.retries.delays.times.resize(roll.below(4));
         desk.failure_count_max = roll.chance(50) ? 0 : roll.between(1, 5);
+        draw_supply();
         options_.counts_deliveries = roll.chance(50);
         options_.is_broker_patient = roll.chance(20);
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
         book_ = std::make_unique<tasks::task_book>(
-            all_, draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
-                             has_thief_ || has_stops_only_ || has_wrong_clocks_));
+            all_,
+            draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
+                       has_thief_ || has_stops_only_ || has_wrong_clocks_, desk.weights.size()));
         host_ = std::make_unique<tasks::broker>(
             all_.time, *book_,
             tasks::broker::settings{options_.counts_deliveries, roll.chance(50),
@@ -96,15 +101,36 @@ class task_world {
             check(++events < events_max, "nobody spins");
         }
         check(host_->is_idle(), "all tasks leave their queues");
-        book_->judge(is_peace(), options_.desk.slot_count == 1, options_.desk.retries);
+        book_->judge(is_peace(), options_.desk.channel_count * options_.desk.prefetch_count == 1,
+                     options_.desk.retries);
         for (const auto& each : workers_)
             each->judge();
-        check(!is_peace() || !host_->has_leases(), "no lease leaves a queue behind");
+        check(!is_peace() || book_->has_deadly() || !host_->has_leases(),
+              "no lease leaves a queue behind");
         return {all_.log.hash(), events, all_.time.now() - begin};
     }
 
   private:
     bool is_peace() const { return fault_count_ == 0 || has_stops_only_; }
+
+    /// Several queues, a rate, batches.
+    void draw_supply() {
+        auto& roll = all_.roll;
+        auto& desk = options_.desk;
+        desk.weights.resize(roll.chance(70) ? 1 : roll.between(2, 3));
+        for (auto& each : desk.weights)
+            each = static_cast<std::uint32_t>(roll.between(1, 4));
+        desk.channel_count *= desk.weights.size();
+        desk.is_strict = roll.chance(50);
+        if (roll.chance(20))
+            desk.rate = {roll.between(duration{10ms}, duration{5s}),
+                         static_cast<std::int64_t>(roll.between(1, 3))};
+        if (roll.chance(25)) {
+            desk.prefetch_count = roll.between(2, 5);
+            desk.batch_wait = milliseconds{roll.between(0, 3'000)};
+        }
+        options_.is_undisturbed = fault_count_ == 0 && all_.latency_max < 30ms;
+    }
 
     duration draw_clock_error() {
         return !has_wrong_clocks_ || all_.roll.chance(50) ? 0h : all_.roll.chance(50) ? 1h : -1h;

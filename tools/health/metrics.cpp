@@ -1,0 +1,83 @@
+#include <health/metrics.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+namespace taskwire::tools::health {
+
+/// A queue's name has no control characters.
+void metrics::add_queue(const std::string& name) {
+    std::string label = "queue=\"";
+    for (const char each : name) {
+        if (each == '"' || each == '\\')
+            label += '\\';
+        label += each;
+    }
+    queues_.push_back({label + '"'});
+}
+
+void metrics::on_event(const desk::task_event& what) {
+    tally& of = queues_[what.from.value_or(0)];
+    if (what.what == desk::task_event::kind::written)
+        of.by_fate[static_cast<std::size_t>(desk::task_fate::done)] += what.count;
+    if (what.what != desk::task_event::kind::over)
+        return;
+    ++of.by_fate[static_cast<std::size_t>(what.end.fate)];
+    if (what.end.fate > desk::task_fate::failed || !what.exit_status) // no command has ended
+        return;
+    const auto* const bound = std::ranges::lower_bound(bounds_ms, what.end.wall_time.count());
+    ++of.by_time[static_cast<std::size_t>(bound - bounds_ms.begin())];
+    of.time += what.end.wall_time;
+}
+
+std::string metrics::render(const gauges& now) const {
+    std::string text;
+    std::string name;
+    const auto begin = [&](std::string_view next, std::string_view type, std::string_view help) {
+        name = fmt::format("taskwire_{}", next);
+        text += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
+    };
+    const auto add = [&](std::string_view labels, auto value) {
+        text += fmt::format("{}{} {}\n", name, labels, value);
+    };
+    const auto in_seconds = [](std::int64_t ms) { return static_cast<double>(ms) / 1000; };
+
+    begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
+    for (const tally& each : queues_)
+        for (std::size_t fate = 0; fate < each.by_fate.size(); ++fate)
+            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, desk::task_fate_names[fate]),
+                each.by_fate[fate]);
+    begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
+    for (const tally& each : queues_) {
+        std::uint64_t count = 0;
+        for (std::size_t at = 0; at < each.by_time.size(); ++at) {
+            count += each.by_time[at];
+            const std::string bound =
+                at < bounds_ms.size() ? fmt::to_string(in_seconds(bounds_ms[at])) : "+Inf";
+            add(fmt::format("_bucket{{{},le=\"{}\"}}", each.label, bound), count);
+        }
+        add("_sum{" + each.label + "}", in_seconds(each.time.count()));
+        add("_count{" + each.label + "}", count);
+    }
+    begin("tasks_ready", "gauge", "Tasks in the queue that no worker has taken.");
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        if (const auto count = now.ready_tasks[queue])
+            add("{" + queues_[queue].label + "}", *count);
+    begin("running", "gauge", "Slots that have a task or a batch.");
+    add("", now.running);
+    begin("slots", "gauge", "Commands that may run at a time.");
+    add("", now.slots);
+    begin("oldest_running_seconds", "gauge", "Age of the oldest command that runs.");
+    add("", now.oldest_running.count());
+    begin("connected", "gauge", "1 while /live answers with 200.");
+    add("", now.is_connected ? 1 : 0);
+    begin("ready", "gauge", "1 while /ready answers with 200.");
+    add("", now.is_ready ? 1 : 0);
+    begin("reconnects_total", "counter", "Connections that were opened again after a loss.");
+    add("", reconnect_count_);
+    return text;
+}
+
+} // namespace taskwire::tools::health

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <desk/task_event.hpp>
+
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::health {
+
+/// A worker at one moment.
+struct gauges {
+    std::size_t running = 0;
+    std::size_t slots = 0;
+    std::chrono::duration<double> oldest_running{0};
+    bool is_connected = false;
+    bool is_ready = false;
+    std::vector<std::optional<std::uint32_t>> ready_tasks = {}; // by queue
+};
+
+/// A worker's counts in the text format of Prometheus. The queues are its only labels that vary.
+/// *Thread safety*: none.
+class metrics {
+  public:
+    void add_queue(const std::string& name);
+    void on_event(const desk::task_event& what);
+    void on_reconnected() { ++reconnect_count_; }
+
+    std::string render(const gauges& now) const;
+
+  private:
+    static constexpr std::array<std::int64_t, 12> bounds_ms{
+        10, 50, 100, 500, 1'000, 5'000, 10'000, 30'000, 60'000, 300'000, 900'000, 3'600'000};
+
+    struct tally {
+        std::string label;
+        std::array<std::uint64_t, desk::task_fate_names.size()> by_fate = {};
+        std::array<std::uint64_t, bounds_ms.size() + 1> by_time = {};
+        std::chrono::milliseconds time{0};
+    };
+
+    std::vector<tally> queues_;
+    std::uint64_t reconnect_count_ = 0;
+};
+
+} // namespace taskwire::tools::health

@@ -1,0 +1,236 @@
+#include <worker/lookout.hpp>
+
+#include <broker/queues.hpp>
+#include <console/progress.hpp>
+#include <io/escalate.hpp>
+#include <units/duration.hpp>
+#include <units/number.hpp>
+#include <worker/event_json.hpp>
+#include <worker/event_text.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace taskwire::tools::worker {
+namespace {
+
+constexpr std::chrono::seconds count_interval{2};
+constexpr std::chrono::seconds plain_interval{10};
+constexpr std::size_t plain_width = 1000;
+
+} // namespace
+
+lookout::lookout(const strand& executor, const worker_options& options, reporter& say,
+                 const crew& hands, const connection_watch& connection, carrier& by)
+    : strand_(executor),
+      options_(options),
+      say_(say),
+      crew_(hands),
+      connection_(connection),
+      by_(by),
+      counts_(clock::now()),
+      queues_(options.queues.size(), health::queue_health(options.stall_time)),
+      ticker_(executor, say),
+      next_count_(executor),
+      next_report_(executor) {
+    for (const queue_choice& each : options.queues)
+        metrics_.add_queue(each.name);
+    if (const auto& where = options.health_address) {
+        try {
+            server_.emplace(executor, *where, [this](auto path) { return respond(path); });
+        } catch (const std::system_error& fault) {
+            throw usage_error(fmt::format("--health: cannot listen on {}: {}; give another address",
+                                          where->text(), fault.code().message()),
+                              exit_code::configuration);
+        }
+    }
+    report();
+}
+
+void lookout::on_working() {
+    phase_ = health::service_phase::ready;
+    report();
+    const bool is_plain = options_.shared.progress == progress_choice::plain;
+    ticker_.start({is_plain, plain_interval, plain_width},
+                  [this, begin = clock::now() + redrawn_line::interval](std::size_t width) {
+                      return clock::now() < begin ? "" : status(width);
+                  });
+    if (server_ || is_plain || say_.line().enabled())
+        asio::co_spawn(strand_, count_tasks(), escalate);
+}
+
+void lookout::on_draining() {
+    if (std::exchange(phase_, health::service_phase::stopping) != health::service_phase::stopping)
+        report();
+}
+
+void lookout::on_closing() {
+    on_draining();
+    is_closing_ = true;
+    ticker_.stop();
+    next_count_.now();
+}
+
+void lookout::stop() {
+    on_closing();
+    is_stopped_ = true;
+    next_report_.cancel();
+    if (server_)
+        server_->stop();
+}
+
+// --- for people
+
+void lookout::on_event(const desk::task_event& what) {
+    metrics_.on_event(what);
+    if (what.what == desk::task_event::kind::written)
+        return counts_.add_written(what.count, clock::now());
+    if (what.what == desk::task_event::kind::over)
+        counts_.add(what.end, clock::now());
+    log(what);
+}
+
+void lookout::log(const desk::task_event& what) {
+    const queue_choice& queue = options_.queues[what.from.value_or(0)];
+    const event_line line = describe(what, {queue.failed, options_.ack_deadline});
+    if (options_.logs_json) {
+        const auto text = event_json(what, line, what.from ? queue.name : "", say_.verbosity());
+        if (!text.empty())
+            say_.line().print(text);
+        return;
+    }
+    switch (line.level) {
+    case event_level::silent:
+        return;
+    case event_level::detail:
+        return say_.detail(line.text);
+    case event_level::info:
+        return say_.info(line.text);
+    case event_level::warning:
+        return say_.warning(line.text);
+    case event_level::error:
+        return say_.error(line.text, what.remedy);
+    }
+}
+
+std::string lookout::status(std::size_t width) {
+    worker_status now{.ok = counts_.done(),
+                      .next_retry_in = counts_.next_retry_in(clock::now()),
+                      .failed = counts_.failed(),
+                      .busy = std::min(crew_.tasks().busy_count(), slot_count()),
+                      .slots = slot_count(),
+                      .rate_per_s = counts_.rate_per_s(clock::now()),
+                      .paused = crew_.tasks().is_paused(),
+                      .is_connected = connection_.is_connected()};
+    if (counts_.retried() > 0)
+        now.retried = counts_.retried();
+    for (const health::queue_health& each : queues_)
+        if (const auto count = each.ready())
+            now.ready = now.ready.value_or(0) + *count;
+    return render(now, width);
+}
+
+void lookout::summarize(std::uint64_t written) {
+    const auto now = clock::now();
+    if (options_.command.empty()) {
+        const auto elapsed = counts_.elapsed(now);
+        const double s = static_cast<double>(std::max<std::int64_t>(elapsed.count(), 1)) / 1000.0;
+        std::string line =
+            fmt::format("{} written in {}", counts_.done(), format_duration(elapsed));
+        if (counts_.done() > 0) {
+            line += fmt::format(" ({}, {})", format_rate(static_cast<double>(counts_.done()) / s),
+                                format_byte_rate(static_cast<double>(written) / s));
+        }
+        return say_.plain(line);
+    }
+    worker_summary summary = counts_.summarize(now, options_.jobs);
+    if (options_.queues.size() == 1)
+        summary.failed_queue = options_.queues.front().failed;
+    if (crew_.tasks().is_paused())
+        say_.warning("ended while every task failed; see why before you start it again");
+    say_.plain(render(summary));
+}
+
+// --- for programs
+
+asio::awaitable<void> lookout::count_tasks() {
+    co_await next_count_.wait_for(redrawn_line::interval); // a short run asks nothing
+    while (!is_closing_) {
+        for (std::size_t queue = 0; queue < queues_.size() && !is_closing_; ++queue)
+            if (connection_.is_connected())
+                co_await count_tasks_of(queue);
+        if (!is_closing_)
+            co_await next_count_.wait_for(count_interval);
+    }
+}
+
+/// Not on a consumer's channel: a refusal would close that.
+asio::awaitable<void> lookout::count_tasks_of(std::size_t queue) {
+    const spec::queue::declare question{.queue = options_.queues[queue].name, .passive = true};
+    queues_[queue].on_asked(clock::now());
+    try {
+        const auto answer = co_await by_.request(question);
+        queues_[queue].on_counts({answer->message_count, answer->consumer_count},
+                                 {crew_.consumer_count(queue) > 0, crew_.tasks().awaits_task(queue),
+                                  crew_.queues()[queue].delivery_count},
+                                 clock::now());
+    } catch (const error& refusal) {
+        queues_[queue].on_refused(refusal.code() == reply_code::not_found || is_away(refusal));
+    }
+}
+
+std::string lookout::why_not_live() const {
+    return connection_.is_connected() ? "" : "no connection to the broker";
+}
+
+std::string lookout::why_not_ready() const {
+    if (!connection_.is_connected())
+        return why_not_live();
+    if (!crew_.tasks().takes_tasks())
+        return "ending: it takes no more tasks";
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        const std::string& name = options_.queues[queue].name;
+        const std::string problem =
+            connection_.awaits_queue(name) ? "is away" : queues_[queue].problem(clock::now());
+        if (!problem.empty())
+            return fmt::format("queue '{}' {}", name, problem);
+    }
+    if (phase_ != health::service_phase::ready)
+        return "starting";
+    return crew_.tasks().is_paused() ? "paused: every task fails" : "";
+}
+
+health::response lookout::respond(std::string_view path) const {
+    if (path == "/live" || path == "/ready") {
+        const std::string problem = path == "/live" ? why_not_live() : why_not_ready();
+        return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n"};
+    }
+    if (path != "/metrics")
+        return {404, "there are /live, /ready and /metrics\n"};
+    const auto now = clock::now();
+    health::gauges state{.running = std::min(crew_.tasks().busy_count(), slot_count()),
+                         .slots = slot_count(),
+                         .oldest_running = now - std::min(now, crew_.tasks().oldest_begin()),
+                         .is_connected = connection_.is_connected(),
+                         .is_ready = why_not_ready().empty()};
+    for (const health::queue_health& each : queues_)
+        state.ready_tasks.push_back(state.is_connected ? each.ready() : std::nullopt);
+    return {200, metrics_.render(state)};
+}
+
+void lookout::report() {
+    if (!manager_ || is_stopped_)
+        return;
+    const std::string problem = why_not_ready();
+    manager_.report(phase_, problem.empty() ? status(plain_width) : problem,
+                    crew_.tasks().busy_count() > 0);
+    next_report_.expires_after(manager_.interval());
+    next_report_.async_wait([this](std::error_code replaced) {
+        if (!replaced)
+            report();
+    });
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,163 @@
+#include <worker/supply_options.hpp>
+
+#include <cli/option_value.hpp>
+#include <cli/takes.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+namespace taskwire::tools::worker {
+namespace {
+
+constexpr std::size_t channel_count_max = 2000; // brokers allow 2047
+constexpr std::string_view decimal_digits = "0123456789";
+
+/// `10/s`, `100/5m`, or so many a second.
+std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
+    const std::size_t slash = text.find('/');
+    std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
+    if (!time.empty() && time.find_first_of(decimal_digits) != 0)
+        time.insert(time.begin(), '1');
+    std::uint64_t count = 0;
+    std::chrono::milliseconds span{0};
+    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, count).empty() ||
+        !parse_positive_duration(time, span).empty())
+        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
+    const std::chrono::nanoseconds least{1}; // rounds up: never faster than was asked for
+    interval = (span - least) / static_cast<std::int64_t>(count) + least;
+    return interval > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+}
+
+/// A name may have colons, too.
+queue_choice parse_queue(const std::string& text) {
+    const std::size_t colon = text.find_last_not_of(decimal_digits);
+    if (colon == std::string::npos || text[colon] != ':')
+        return {text};
+    std::uint64_t weight = 0;
+    if (!parse_number(text.substr(colon + 1), {1, job_count_max}, weight).empty()) {
+        throw usage_error(fmt::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
+                                      "name, write {0}:1",
+                                      text, job_count_max));
+    }
+    return {text.substr(0, colon), static_cast<std::uint32_t>(weight)};
+}
+
+void check_batch(const worker_options& options) {
+    if (options.command.empty())
+        throw usage_error("--batch needs a COMMAND");
+    if (options.body_placeholder.empty())
+        return;
+    for (const std::string& argument : options.command) {
+        for (const std::string& each : {options.body_placeholder, std::string("{id}")})
+            if (argument.find(each) != std::string::npos)
+                throw usage_error(fmt::format("--batch has no {0}: the bodies are on stdin, or in "
+                                              "{{file}}. If {0} is meant for COMMAND, add -I ''",
+                                              each));
+    }
+}
+
+} // namespace
+
+option_group supply_options(worker_options& out, raw_supply& raw) {
+    return {"Queues, rate and batches",
+            {{"--queue", takes::texts("NAME[:N]", raw.queues),
+              "instead of QUEUE, and as often as you like: queues that have tasks share the slots "
+              "by their weights N (1), whose sum is the default of --jobs"},
+             {"--strict", takes::nothing(out.is_strict),
+              "take from a --queue only while those before it are empty"},
+             {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
+              "begin at most so many tasks: 10/s, 30/m, 1/5s; the others stay in the queue"},
+             {"--burst", takes::number(raw.burst, {1, 65'535}),
+              "tasks that may begin at once after a pause (those of 100ms at --rate, at least 1)"},
+             {"--batch", takes::number(out.batch_size, {1, 10'000}),
+              "up to N bodies, a line each, on the stdin of one command; if that fails, each runs "
+              "alone"},
+             {"--batch-wait", takes::time(out.batch_wait),
+              "how long a task waits for its batch to fill ({default})"}}};
+}
+
+void read_operands(const std::vector<std::string>& arguments, const command_line& line,
+                   const raw_supply& raw, worker_options& out) {
+    const auto dashes = std::ranges::find(arguments, "--");
+    const auto is_word = [](const std::string& each) { return !each.empty() && each != "--"; };
+    const bool has_early_operand = std::ranges::count_if(line.operands, is_word) >
+                                   std::count_if(dashes, arguments.end(), is_word);
+    if (raw.queues.empty() || (has_early_operand && !line.typed.contains("--queue"))) {
+        out.queues = {{line.operands.front()}};
+        out.command.assign(line.operands.begin() + 1, line.operands.end());
+        return;
+    }
+    if (has_early_operand)
+        throw usage_error("with --queue, each queue needs a --queue, and COMMAND a -- before it");
+    if (dashes != arguments.end())
+        out.command.assign(dashes + 1, arguments.end());
+    std::size_t weight = 0;
+    for (const std::string& each : raw.queues) {
+        refuse_url(each);
+        const queue_choice next = parse_queue(each);
+        if (const std::string fault = fault_of_name(next.name); !fault.empty())
+            throw usage_error("--queue " + fault);
+        if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
+            throw usage_error(fmt::format("--queue {} is given twice", next.name));
+        if (out.is_strict && next.weight > 1)
+            throw usage_error("--strict goes by the order of the queues: leave out their weights");
+        weight += out.queues.emplace_back(next).weight;
+    }
+    if (!line.given.contains("--jobs") && !out.is_strict)
+        out.jobs = weight;
+}
+
+void complete_supply(const raw_supply& raw, worker_options& options) {
+    if (!options.command.empty() && options.jobs * options.queues.size() > channel_count_max) {
+        throw usage_error(fmt::format("{} slots for {} queues may need more than {} channels; give "
+                                      "fewer --jobs",
+                                      options.jobs, options.queues.size(), channel_count_max));
+    }
+    if (options.batch_size)
+        check_batch(options);
+    if (options.batch_size && options.batch_wait > options.ack_deadline / 2)
+        throw usage_error("--batch-wait must be at most half of --ack-deadline");
+    if (options.rate.interval.count() == 0) {
+        if (raw.burst)
+            throw usage_error("--burst needs a --rate");
+        return;
+    }
+    const auto soon = std::max<std::int64_t>(desk::pace::lead / options.rate.interval, 1);
+    options.rate.burst = raw.burst ? *raw.burst : soon;
+    // More bodies would only wait here.
+    options.prefetch_count =
+        static_cast<std::uint16_t>(std::min<std::int64_t>(options.prefetch_count, soon));
+}
+
+desk::desk_options make_desk_options(const worker_options& from) {
+    desk::desk_options result{.has_commands = !from.command.empty(),
+                              .retries = from.retries,
+                              .failure_count_max = from.failure_count_max,
+                              .ack_deadline = from.ack_deadline,
+                              .lease_time = from.lease_time,
+                              .may_lease = !from.shared.must_exist,
+                              .kills_on_loss = from.kills_on_lost,
+                              .hurries_copies = !from.drain_timeout,
+                              .awaits_retries = from.exit_when_empty,
+                              .weights = {},
+                              .is_strict = from.is_strict,
+                              .rate = from.rate,
+                              .batch_wait = from.batch_wait};
+    result.task_count_max = from.task_count_max.value_or(result.task_count_max);
+    for (const queue_choice& each : from.queues)
+        result.weights.push_back(each.weight);
+    result.channel_count = from.queues.size();
+    if (result.has_commands) {
+        result.slot_count = from.jobs;
+        result.channel_count *= from.jobs;
+        result.prefetch_count =
+            std::min<std::uint64_t>(from.batch_size.value_or(1), result.task_count_max);
+    } else if (!result.needs_rota()) { // which takes one body at a time
+        result.slot_count = result.prefetch_count = from.prefetch_count;
+    }
+    return result;
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <broker/advice.hpp>
+#include <broker/queue_plan.hpp>
+#include <desk/delay.hpp>
+#include <worker/leasing.hpp>
+#include <worker/options.hpp>
+#include <worker/parking.hpp>
+#include <worker/rungs.hpp>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+/// A queue that a worker takes tasks from, with the queues that keep their copies.
+/// *Lifetimes*: what it gets by reference is borrowed.
+struct work_queue {
+    work_queue(const queue_choice& choice, const worker_options& options, carrier& by,
+               uuid_source& ids, reporter& say, std::function<void(const advice&)> on_refused)
+        : name(choice.name),
+          failed(choice.failed),
+          context(make_advice_context(say.tool(), by.broker(), name)),
+          waiting(name, with_delay_rungs(options.retries.delays.times), say, failed,
+                  safe_policy(name, context.vhost)),
+          copies(by, {name, failed, !options.shared.must_exist}, say,
+                 {std::move(on_refused),
+                  [this](auto time) { waiting.on_missing(time, rungs::clock::now()); }}),
+          leases(by, ids, name, options.lease_time, say) {}
+
+    std::string name;
+    std::string failed;
+    advice_context context;
+    rungs waiting;
+    parking copies;
+    leasing leases;
+    table consumer_arguments;
+    std::uint64_t delivery_count = 0;
+};
+
+/// By the numbers that the desk gives them.
+using work_queues = std::deque<work_queue>;
+
+} // namespace taskwire::tools::worker
