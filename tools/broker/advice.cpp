@@ -148,6 +148,8 @@ std::string_view refused_right(std::string_view words, method_id method) {
     for (const std::string_view right : {"configure", "write", "read"})
         if (words.starts_with(right))
             return right;
+    if (method == spec::queue::bind::id) // rabbit_channel.erl, binding_action
+        return contains(words, "access to queue '") ? "write" : "read";
     if (contains(words, "exchange '"))
         return "write";
     return method == spec::queue::declare::id ? "configure" : "read";

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 #include <variant>
+#include <vector>
 
 /// The queues that the tools work with. Each request has a channel of its own, because a refusal
 /// closes the channel. Queues are declared there, too, so the client does not declare them again
@@ -57,6 +58,10 @@ asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type
 
 /// Creates the queue of plan_failed_queue(), or uses the one that is there.
 asio::awaitable<void> create_failed_queue(client on, std::string failed_queue);
+
+/// Adds the bindings that the queue does not have yet. Throws if an exchange is missing, or the
+/// right to read it or to write to the queue; advise() tells which.
+asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<binding> bindings);
 
 /// There is no queue of that name.
 struct no_such_queue {};

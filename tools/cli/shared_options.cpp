@@ -1,5 +1,6 @@
 #include <cli/shared_options.hpp>
 
+#include <cli/option_value.hpp>
 #include <cli/takes.hpp>
 #include <cli/text_file.hpp>
 #include <units/duration.hpp>
@@ -173,6 +174,23 @@ std::string spell_reconnect(const reconnect_choice& how) {
     return how.at_most ? fmt::format("{}s", *how.at_most / std::chrono::seconds{1}) : "forever";
 }
 
+binding parse_binding(std::string text) {
+    refuse_url(text);
+    std::size_t colon = text.find(':');
+    while (colon != std::string::npos && colon > 0 && text[colon - 1] == '\\')
+        colon = text.erase(colon - 1, 1).find(':', colon);
+    if (colon == std::string::npos)
+        throw usage_error(fmt::format("--bind: '{}' is not of the form EXCHANGE:KEY; for an empty "
+                                      "key, end it with the colon",
+                                      text));
+    binding result{text.substr(0, colon), text.substr(colon + 1)};
+    if (const std::string fault = fault_of_name(result.exchange); !fault.empty())
+        throw usage_error("--bind: EXCHANGE " + fault);
+    if (const std::string fault = fault_of_name(result.key); !fault.empty() && !result.key.empty())
+        throw usage_error("--bind: KEY " + fault);
+    return result;
+}
+
 } // namespace
 
 void add_shared_options(command_table& to, shared_options& options, const shared_choice& which) {
@@ -188,6 +206,10 @@ void add_shared_options(command_table& to, shared_options& options, const shared
             {"--create", takes::nothing(options.create), "create the queue if there is none"},
             {"--must-exist", takes::nothing(options.must_exist), "stop if there is no such queue"}};
     }
+    if (which.reconnect || which.has_bind)
+        queue.options.push_back({"--bind", takes::texts("EXCHANGE:KEY", options.bind),
+                                 "the queue also gets what is published there with that key; "
+                                 "repeat it for more. Its other bindings stay"});
     if (which.has_queue_type) {
         const takes::choices<queue_type> types{{"quorum", queue_type::quorum},
                                                {"classic", queue_type::classic}};
@@ -210,6 +232,15 @@ void check(const shared_options& options) {
         throw usage_error("--create and --must-exist exclude each other");
     if (options.quiet > 0 && options.verbose > 0)
         throw usage_error("--quiet and --verbose exclude each other");
+    bindings_of(options);
+}
+
+std::vector<binding> bindings_of(const shared_options& options) {
+    std::vector<binding> result;
+    result.reserve(options.bind.size());
+    for (const std::string& each : options.bind)
+        result.push_back(parse_binding(each));
+    return result;
 }
 
 std::string parse_reconnect(const std::string& text, reconnect_choice& out) {

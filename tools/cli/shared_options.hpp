@@ -40,13 +40,21 @@ struct shared_options {
     std::string config;
     /// About what may have been meant otherwise; for the console, which prints them first.
     std::vector<std::string> warnings;
+    std::vector<std::string> bind; // as typed: see bindings_of()
+};
+
+/// A queue gets what is published to `exchange` with a routing key that matches `key`.
+struct binding {
+    std::string exchange;
+    std::string key;
 };
 
 /// Which of the shared options a tool has, besides those for its connection and its output.
 struct shared_choice {
-    /// The default of --reconnect; with that option come --create and --must-exist.
+    /// The default of --reconnect; with that option come --create, --must-exist and --bind.
     std::optional<reconnect_choice> reconnect = {};
     bool has_queue_type = true;
+    bool has_bind = false; // also without --reconnect
 };
 
 /// Adds their groups behind the tool's own. --quiet is also -q unless the tool has taken that.
@@ -54,6 +62,10 @@ void add_shared_options(command_table& to, shared_options& options, const shared
 
 /// Throws usage_error if options contradict each other; call it after parse_command_line.
 void check(const shared_options& options);
+
+/// Those of --bind EXCHANGE:KEY. The first colon ends the exchange, unless it follows a backslash.
+/// *Errors*: throws usage_error, but not after check().
+std::vector<binding> bindings_of(const shared_options& options);
 
 /// The URL of the broker, or several with commas: the first given of --url, --url-file,
 /// $TASKWIRE_URL, $AMQP_URL, else the default. (parse_command_line puts $TASKWIRE_URL into `urls`.)

@@ -204,6 +204,8 @@ void check_properties(const raw_options& raw, producer_options& out) {
 
 void check_target(const command_line& line, const raw_options& raw, producer_options& out) {
     std::vector<std::string> operands = line.operands;
+    if (!out.shared.bind.empty() && !out.shared.create)
+        throw usage_error("--bind needs --create; to publish to an exchange, give --exchange");
     if (line.given.contains("--exchange")) {
         out.exchange = raw.exchange;
         if (out.shared.create)

@@ -16,6 +16,8 @@ namespace taskwire::tools::producer {
 asio::awaitable<void> producer::find_target() {
     if (!options_.exchange) {
         co_await find_queue();
+        const std::vector<binding> bindings = bindings_of(options_.shared);
+        co_await bind_queue(client_, options_.queue, bindings);
         if (!fault_)
             co_await prepare_rungs();
         co_await find_copied_queues();

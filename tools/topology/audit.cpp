@@ -71,11 +71,11 @@ asio::awaitable<void> audit::inspect() {
     const std::vector<planned_queue> planned = co_await plan();
     switch (options_.what) {
     case action::print_commands:
-        text_ = render_commands(
-            planned, {context_.vhost, context_.user, options_.queue, options_.failed_queue});
+        text_ = render_commands(planned, {context_.vhost, context_.user, options_.queue,
+                                          options_.failed_queue, bindings_of(options_.shared)});
         break;
     case action::print_definitions:
-        text_ = render_definitions(planned, context_.vhost);
+        text_ = render_definitions(planned, context_.vhost, bindings_of(options_.shared));
         break;
     case action::compare:
     case action::prune:
@@ -116,6 +116,23 @@ asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {
         }
         text_ += fmt::format("{:<{}}  {}\n", each.name(), width, state);
     }
+    co_await show_bindings(width);
+}
+
+/// AMQP has no method that tells whether a binding is there without making it.
+asio::awaitable<void> audit::show_bindings(std::size_t width) {
+    const std::vector<binding> bindings = bindings_of(options_.shared);
+    for (const binding& each : bindings) {
+        const bool is_there = co_await exchange_may_exist(client_, each.exchange);
+        if (!is_there)
+            status_ = to_int(exit_code::failed_tasks);
+        text_ += fmt::format("{:<{}}  from exchange '{}' with key '{}': {}\n", options_.queue,
+                             width, each.exchange, each.key,
+                             is_there ? "bound when a worker starts" : "the exchange is missing");
+    }
+    if (!bindings.empty())
+        say_.info("to see the bindings that exist: rabbitmqctl list_bindings " +
+                  vhost_option(context_.vhost));
 }
 
 asio::awaitable<bool> audit::is_as_before(planned_queue which) {

@@ -38,6 +38,7 @@ class audit {
     asio::awaitable<void> inspect();
     asio::awaitable<std::vector<planned_queue>> plan();
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
+    asio::awaitable<void> show_bindings(std::size_t width);
     asio::awaitable<bool> is_as_before(planned_queue which);
     asio::awaitable<void> prune();
     asio::awaitable<std::vector<rung>> find_unused();

@@ -10,7 +10,8 @@
 
 namespace taskwire::tools::topology {
 
-std::string render_definitions(const std::vector<planned_queue>& queues, const std::string& vhost) {
+std::string render_definitions(const std::vector<planned_queue>& queues, const std::string& vhost,
+                               const std::vector<binding>& bindings) {
     nlohmann::ordered_json list = nlohmann::ordered_json::array();
     for (const planned_queue& each : queues) {
         list.push_back({{"name", each.name()},
@@ -19,7 +20,15 @@ std::string render_definitions(const std::vector<planned_queue>& queues, const s
                         {"auto_delete", false},
                         {"arguments", to_json(each.arguments().view())}});
     }
-    const nlohmann::ordered_json all{{"queues", std::move(list)}};
+    nlohmann::ordered_json all{{"queues", std::move(list)}};
+    for (const binding& each : bindings) {
+        all["bindings"].push_back({{"source", each.exchange},
+                                   {"vhost", vhost},
+                                   {"destination", queues.front().name()},
+                                   {"destination_type", "queue"},
+                                   {"routing_key", each.key},
+                                   {"arguments", nlohmann::ordered_json::object()}});
+    }
     return all.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
@@ -30,11 +39,15 @@ std::string render_definitions(const std::vector<planned_queue>& queues, const s
 std::string render_commands(const std::vector<planned_queue>& queues, const tenant& whose) {
     const std::string queue = quoted_for_pattern(whose.queue);
     const std::string leases = fmt::format(R"(^{}\.lease\..+$)", queue);
-    const std::string readable = fmt::format(R"(^({0}|{1}|{0}\.(retry|lease)\..+)$)", queue,
-                                             quoted_for_pattern(whose.failed_queue));
-    std::string rights =
-        fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
-                    shell_operands({whose.user, leases, R"(^amq\.default$)", readable}));
+    std::string readable = fmt::format(R"(^({0}|{1}|{0}\.(retry|lease)\..+)$)", queue,
+                                       quoted_for_pattern(whose.failed_queue));
+    std::string writable = R"(^amq\.default$)";
+    if (!whose.bindings.empty())
+        writable += fmt::format("|^{}$", queue);
+    for (const binding& each : whose.bindings)
+        readable += fmt::format("|^{}$", quoted_for_pattern(each.exchange));
+    std::string rights = fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
+                                     shell_operands({whose.user, leases, writable, readable}));
     std::replace(rights.begin(), rights.end(), '\n', ' '); // it stays a comment
     return fmt::format(R"(# Queues that exist stay as they are.
 file=$(mktemp) && chmod 644 "$file"
@@ -46,7 +59,7 @@ rm "$file"
 # What the user of producers and workers needs. It would replace his other rights in this vhost:
 # {}
 )",
-                       render_definitions(queues, whose.vhost), rights);
+                       render_definitions(queues, whose.vhost, whose.bindings), rights);
 }
 
 } // namespace taskwire::tools::topology

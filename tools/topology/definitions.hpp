@@ -13,10 +13,13 @@ struct tenant {
     std::string user;
     std::string queue;
     std::string failed_queue;
+    std::vector<binding> bindings = {}; // of `queue`
 };
 
 /// Definitions for `rabbitmqctl import_definitions`, as JSON. Queues that exist stay as they are.
-std::string render_definitions(const std::vector<planned_queue>& queues, const std::string& vhost);
+/// `bindings` are those of the first queue.
+std::string render_definitions(const std::vector<planned_queue>& queues, const std::string& vhost,
+                               const std::vector<binding>& bindings = {});
 
 /// A script for sh that imports them, and gives the user the rights that producers and workers need
 /// when they create nothing.

@@ -31,8 +31,9 @@ create them when they need them, if their user may. A worker for a queue that is
 constexpr const char* ending_text = R"(
 TIME is like 250ms, 10s or 10, 5m, 1h, 2d.
 
-Exit status: 0 nothing differs, or done; 1 a queue has other arguments; 64 wrong usage; 69 no
-broker; 75 not deleted, because tasks may be there; 77 login or permission refused.
+Exit status: 0 nothing differs, or done; 1 a queue has other arguments, or an exchange of --bind is
+missing; 64 wrong usage; 69 no broker; 75 not deleted, because tasks may be there; 77 login or
+permission refused.
 )";
 
 std::string parse_former(const std::string& text, std::vector<std::chrono::milliseconds>& out) {
@@ -80,7 +81,7 @@ command_table table_of(topology_options& out, bool& prunes) {
                         .ending = ending_text,
                         .section = "worker",
                         .operands = "a QUEUE"};
-    add_shared_options(table, out.shared, {});
+    add_shared_options(table, out.shared, {.has_bind = true});
     return table;
 }
 
