@@ -68,11 +68,47 @@ option_values read_config(const command_table& table, const std::string& path,
     return result;
 }
 
-std::set<std::string> given_options(const CLI::App& app, const command_table& table) {
+/// Adds a row of the table to the parser, by the kind of its target.
+struct option_adder {
+    CLI::App& app;
+    const option& row;
+
+    void operator()(bool* flag) const { app.add_flag(row.names, *flag); }
+    void operator()(int* count) const { app.add_flag(row.names, *count); }
+    void operator()(std::vector<std::string>* list) const {
+        app.add_option(row.names, *list)->type_name(row.value.name)->allow_extra_args(false);
+    }
+    void operator()(const value_parser& parse) const {
+        const auto take = [&parse, name = row.long_name()](const std::string& text) {
+            if (const std::string fault = parse(text); !fault.empty())
+                throw CLI::ValidationError(name, fault);
+        };
+        app.add_option_function<std::string>(row.names, take)->type_name(row.value.name);
+    }
+    void operator()(built_in what) const {
+        if (what == built_in::help)
+            app.set_help_flag(row.names);
+        else
+            app.set_version_flag(row.names, "taskwire " TASKWIRE_VERSION);
+    }
+};
+
+/// CLI11 compares each option that it gets with all others, which would be most of the work of a
+/// short run. So it gets only those that may be needed.
+bool may_be_named(const option& row, const std::vector<std::string>& arguments) {
+    return std::ranges::any_of(arguments, [&row](const std::string& each) {
+        if (each.starts_with("--"))
+            return each.starts_with(row.long_name());
+        return each.starts_with('-') &&
+               each.find_first_of(row.short_name(), 1) != std::string::npos;
+    });
+}
+
+std::set<std::string> given_options(const CLI::App& app) {
     std::set<std::string> result;
-    for (const option* each : table.options())
-        if (app.count(each->long_name()) > 0)
-            result.insert(each->long_name());
+    for (const CLI::Option* each : app.get_options())
+        if (each->count() > 0 && each->nonpositional())
+            result.insert(each->get_name());
     return result;
 }
 
@@ -80,7 +116,7 @@ std::set<std::string> given_options(const CLI::App& app, const command_table& ta
 class filler {
   public:
     filler(CLI::App& app, const command_table& table) : app_(app), table_(table) {
-        for (const std::string& name : given_options(app, table))
+        for (const std::string& name : given_options(app))
             decide(name.substr(2));
     }
 
@@ -116,6 +152,8 @@ class filler {
 
     void set(const std::string& name, const std::vector<sourced_value>& given) const {
         const option& row = *table_.find("--" + name);
+        if (app_.get_option_no_throw("--" + name) == nullptr)
+            std::visit(option_adder{app_, row}, row.value.target);
         CLI::Option* parser = app_.get_option("--" + name);
         try {
             for (const sourced_value& each : given) {
@@ -132,31 +170,6 @@ class filler {
     CLI::App& app_;
     const command_table& table_;
     std::set<std::string> decided_;
-};
-
-/// Adds a row of the table to the parser, by the kind of its target.
-struct option_adder {
-    CLI::App& app;
-    const option& row;
-
-    void operator()(bool* flag) const { app.add_flag(row.names, *flag); }
-    void operator()(int* count) const { app.add_flag(row.names, *count); }
-    void operator()(std::vector<std::string>* list) const {
-        app.add_option(row.names, *list)->type_name(row.value.name)->allow_extra_args(false);
-    }
-    void operator()(const value_parser& parse) const {
-        const auto take = [&parse, name = row.long_name()](const std::string& text) {
-            if (const std::string fault = parse(text); !fault.empty())
-                throw CLI::ValidationError(name, fault);
-        };
-        app.add_option_function<std::string>(row.names, take)->type_name(row.value.name);
-    }
-    void operator()(built_in what) const {
-        if (what == built_in::help)
-            app.set_help_flag(row.names);
-        else
-            app.set_version_flag(row.names, "taskwire " TASKWIRE_VERSION);
-    }
 };
 
 /// CLI11 must not parse them: it would split [1,2] into two.
@@ -183,7 +196,8 @@ command_line parse_command_line(const command_table& table, std::vector<std::str
     else
         app.allow_extras();
     for (const option* each : table.options())
-        std::visit(option_adder{app, *each}, each->value.target);
+        if (each->is_built_in() || may_be_named(*each, arguments))
+            std::visit(option_adder{app, *each}, each->value.target);
     arguments = check_arguments(table, arguments);
     std::reverse(arguments.begin(), arguments.end());
     try {
@@ -197,9 +211,9 @@ command_line parse_command_line(const command_table& table, std::vector<std::str
     }
     filler fill(app, table);
     fill.fill_from(read_environment(table));
-    if (app.count("--config") > 0)
+    if (given_options(app).contains("--config"))
         fill.fill_from(read_config(table, app.get_option("--config")->results().back(), warnings));
-    return {.operands = operands_of(app), .given = given_options(app, table)};
+    return {.operands = operands_of(app), .given = given_options(app)};
 }
 
 } // namespace taskwire::tools
