@@ -86,7 +86,7 @@ asio::awaitable<void> producer::work() {
                                  context_.user, context_.vhost));
         std::function<asio::awaitable<void>()> prepare = [this] { return find_target(); };
         co_await watch_.repeat_until_done(std::move(prepare));
-        if (!fault_)
+        if (!fault_ && !publisher_)
             co_await open_publisher();
     } catch (const error& fault) {
         if (link_ == link_state::needed)

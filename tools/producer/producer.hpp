@@ -74,6 +74,7 @@ class producer {
 
     // producer_target.cpp: where the tasks go
     asio::awaitable<void> find_target();
+    asio::awaitable<bool> open_at_target();
     asio::awaitable<void> find_queue();
     asio::awaitable<void> prepare_rungs();
     asio::awaitable<void> find_copied_queues();

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 /// Where the tasks go: its queues, before the input is read and after.
@@ -14,6 +15,9 @@ namespace taskwire::tools::producer {
 
 /// Called before the input is read: a typo in a name must not consume or lose tasks.
 asio::awaitable<void> producer::find_target() {
+    const bool is_found = co_await open_at_target();
+    if (is_found)
+        co_return;
     if (!options_.exchange) {
         co_await find_queue();
         const std::vector<binding> bindings = bindings_of(options_.shared);
@@ -30,6 +34,32 @@ asio::awaitable<void> producer::find_target() {
     if (!found)
         fail(advise(reply_code::not_found,
                     fmt::format("no exchange '{}' in vhost", *options_.exchange), context_));
+}
+
+/// The short way, if the target is there and needs nothing else: it asks on the publisher's own
+/// channel. False, and without a publisher, if the long way has to tell.
+asio::awaitable<bool> producer::open_at_target() {
+    const task_properties& all = options_.properties;
+    if (options_.exchange == "" || options_.delay || options_.begin_at || !all.cc.empty() ||
+        !all.bcc.empty() || !options_.shared.bind.empty())
+        co_return false;
+    co_await open_publisher();
+    const publisher opened = std::exchange(publisher_, {});
+    const spec::exchange::declare exchange{.exchange = method_.exchange, .passive = true};
+    const spec::queue::declare queue{.queue = options_.queue, .passive = true};
+    try {
+        if (options_.exchange)
+            co_await opened.request(exchange);
+        else
+            co_await opened.request(queue);
+    } catch (const error& fault) {
+        const bool is_missing = fault.code() == reply_code::not_found && !is_away(fault);
+        if (!is_missing && fault.code() != reply_code::access_refused)
+            throw;
+        co_return false;
+    }
+    publisher_ = opened;
+    co_return true;
 }
 
 asio::awaitable<void> producer::find_queue() {
@@ -85,10 +115,11 @@ asio::awaitable<void> producer::find_copied_queues() {
 
 /// A policy with a length limit and `drop-head` makes a quorum queue take every task, and move its
 /// oldest ones to the failed queue, where they do not run. While nobody consumes, the numbers tell.
+/// The newest task stays, so there is nothing to ask after a single one.
 asio::awaitable<void> producer::look_for_moved_tasks() {
     const std::uint64_t confirmed = tracker_.counts().confirmed;
     const auto rungs = needed_rungs(options_, std::chrono::system_clock::now());
-    if (options_.exchange || confirmed == 0 || !rungs.empty())
+    if (options_.exchange || confirmed <= 1 || !rungs.empty())
         co_return;
     try {
         const auto work = co_await read_counts(client_, options_.queue);
