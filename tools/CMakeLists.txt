@@ -59,12 +59,14 @@ target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJEC
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp message_copy.cpp
         message_id.cpp queue_plan.cpp queues.cpp retry_delays.cpp table_json.cpp work_queue_name.cpp
+        base64.cpp task_line.cpp
     USES taskwire_tools_cli taskwire_tools_desk nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # The tools without main(), for their tests. No tool sees another.
 taskwire_add_room(producer
     SOURCES delimiter.cpp doubtful_tasks.cpp kept_input.cpp kept_parts.cpp options.cpp postponement.cpp
         producer.cpp producer_outcomes.cpp producer_target.cpp property_builder.cpp record_count.cpp
+        json_object.cpp json_task.cpp producer_messages.cpp
         records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker

@@ -34,6 +34,8 @@ foreach(version debian IN ZIP_LISTS versions suites)
     foreach(suite IN ITEMS client consume login publish topology)
         on_newer(${suite} $<TARGET_FILE:broker_test> --test-suite=${suite})
     endforeach()
+    on_newer(producer-script /usr/bin/python3 ${tests}/tools/producer_script_test.py ${tools}
+        ${broker_sh} ${folder})
     on_newer(producer /usr/bin/python3 ${tests}/tools/producer_broker_test.py
         $<TARGET_FILE:taskwire-producer> ${broker_sh})
     foreach(part IN ITEMS broker delay ending failed limits policies retry rights topology)

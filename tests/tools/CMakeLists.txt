@@ -22,7 +22,8 @@ taskwire_add_room_test(console
 taskwire_add_room_test(cli
     arguments_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
 taskwire_add_room_test(broker
-    advice_test.cpp broker_version_test.cpp message_id_test.cpp queue_plan_test.cpp)
+    advice_test.cpp broker_version_test.cpp message_id_test.cpp queue_plan_test.cpp
+    task_line_test.cpp)
 taskwire_add_room_test(desk
     breaker_test.cpp channel_choice_test.cpp copy_attempts_test.cpp crash_evidence_test.cpp
     delay_test.cpp desk_test.cpp expected_tasks_test.cpp lease_course_test.cpp lease_state_test.cpp
@@ -33,7 +34,8 @@ if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 endif()
 taskwire_add_room_test(producer
-    delimiter_test.cpp kept_input_test.cpp postponement_test.cpp producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
+    delimiter_test.cpp json_task_test.cpp
+    kept_input_test.cpp postponement_test.cpp producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     bodies_test.cpp command_output_test.cpp early_tasks_test.cpp event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
@@ -51,6 +53,12 @@ add_test(NAME tools.producer-broker
         $<TARGET_FILE:taskwire-producer> ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
 set_tests_properties(tools.producer-broker PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600
     ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker)
+
+add_test(NAME tools.producer-script
+    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/producer_script_test.py
+        $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>
+        ${PROJECT_SOURCE_DIR}/tests/support/broker.sh ${CMAKE_BINARY_DIR}/broker)
+set_tests_properties(tools.producer-script PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600)
 
 # Stops, hangs and kills a broker of its own.
 add_test(NAME tools.producer-faults

@@ -10,8 +10,8 @@ namespace {
 
 const std::chrono::system_clock::time_point now{1'000'000s};
 
-producer_options delayed_by(milliseconds delay) {
-    producer_options result;
+task_start delayed_by(milliseconds delay) {
+    task_start result;
     result.delay = delay;
     return result;
 }
@@ -24,10 +24,10 @@ TEST_CASE("an ordinary task begins at once") {
 }
 
 TEST_CASE("a delay counts from the moment at which a task is published") {
-    const auto options = delayed_by(10min);
-    CHECK(postpone(options, now) == postponement{1'000'600'000, 10min, 0s});
-    CHECK(postpone(options, now + 5s) == postponement{1'000'605'000, 10min, 0s});
-    CHECK(postpone(options, now + 1us).not_before_ms == 1'000'600'001);
+    const auto start = delayed_by(10min);
+    CHECK(postpone(start, now) == postponement{1'000'600'000, 10min, 0s});
+    CHECK(postpone(start, now + 5s) == postponement{1'000'605'000, 10min, 0s});
+    CHECK(postpone(start, now + 1us).not_before_ms == 1'000'600'001);
 }
 
 TEST_CASE("a task that is due within a second goes to its queue") {
@@ -36,11 +36,11 @@ TEST_CASE("a task that is due within a second goes to its queue") {
 }
 
 TEST_CASE("a fixed time is the same for all, and the way there gets shorter") {
-    producer_options options;
-    options.begin_at = now + 70s;
-    CHECK(postpone(options, now) == postponement{1'000'070'000, 1min});
-    CHECK(postpone(options, now + 30s) == postponement{1'000'070'000, 10s});
-    CHECK(postpone(options, now + 2h) == postponement{1'000'070'000, {}});
+    task_start start;
+    start.at = now + 70s;
+    CHECK(postpone(start, now) == postponement{1'000'070'000, 1min});
+    CHECK(postpone(start, now + 30s) == postponement{1'000'070'000, 10s});
+    CHECK(postpone(start, now + 2h) == postponement{1'000'070'000, {}});
 }
 
 TEST_CASE("only the rungs that a task may need are declared") {

@@ -53,6 +53,22 @@ class Printed(RightsCase):
         if self.version < (4, 3):  # later ones wait for as long as we want
             self.takes_a_lease()
 
+    def test_bindings(self):
+        signal.alarm(8 * worker_support.PATIENCE_S)
+        self.declare()
+        bind = [self.queue, "--bind", f"amq.topic:{self.queue}"]
+        for write, missing in (("^$", "write permission for queue"),
+                               (".*", "read permission for exchange")):
+            self.allow("^$", write, "^$")
+            with self.assertRaises(subprocess.CalledProcessError) as refusal:
+                self.tool(worker_support.PRODUCER, "--create", *bind)
+            self.assertEqual(refusal.exception.returncode, 77)
+            self.assertIn(missing, refusal.exception.stderr)
+        self.obey(self.tool(worker_support.WORKER, "topology", *bind, "--print", "ctl"))
+        until(lambda: self.channel.basic_publish("amq.topic", self.queue, b"") or self.count(),
+              "the imported binding")
+        self.tool(worker_support.PRODUCER, "--create", *bind)
+
     def runs_a_batch(self):
         self.tool(worker_support.PRODUCER, self.queue, "now")
         self.tool(worker_support.PRODUCER, "--delay", "1s", self.queue, "later")

@@ -14,13 +14,20 @@ constexpr std::array<std::string_view, 4> dropped_prefixes{"x-death", "x-first-d
 constexpr std::array<std::string_view, 5> dropped_names{"x-delivery-count", "x-acquired-count",
                                                         "CC", "BCC", sequence_header};
 
-bool is_dropped(std::string_view name) {
+} // namespace
+
+bool is_dropped_from_copies(std::string_view name) {
     return std::find(dropped_names.begin(), dropped_names.end(), name) != dropped_names.end() ||
            std::any_of(dropped_prefixes.begin(), dropped_prefixes.end(),
                        [name](std::string_view prefix) { return name.starts_with(prefix); });
 }
 
-} // namespace
+void forget_attempts(table& headers) {
+    for (const std::string_view old : {"task-attempt", "task-crashes", "task-redelivered",
+                                       "task-stderr", "task-queue", "task-not-before"}) {
+        headers.erase(old);
+    }
+}
 
 std::optional<std::string_view> message_id_of(const spec::basic::properties& properties) {
     return properties.message_id == "" ? std::nullopt : properties.message_id;
@@ -45,7 +52,7 @@ message_copy::message_copy(const spec::basic::properties& original, std::string_
     if (original.user_id != login)
         scalars_.user_id.reset();
     for (const auto& [name, value] : original.headers.value_or(table_view{}))
-        if (!is_dropped(name))
+        if (!is_dropped_from_copies(name))
             headers_.append(name, value);
 }
 

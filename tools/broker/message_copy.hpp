@@ -52,6 +52,12 @@ class message_copy {
     table headers_;
 };
 
+/// True for the headers that a message_copy leaves out.
+bool is_dropped_from_copies(std::string_view name);
+
+/// Removes what would keep a task from beginning anew. Its history stays.
+void forget_attempts(table& headers);
+
 /// Adds a field unless there is one of that name.
 void append_if_absent(table& to, std::string_view name, const table_value& value);
 

@@ -9,10 +9,7 @@ namespace taskwire::tools::failed {
 message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login) {
     message_copy copy(task.properties(), id, login);
     copy.expire_after(std::nullopt);
-    for (const std::string_view old : {"task-attempt", "task-crashes", "task-redelivered",
-                                       "task-stderr", "task-queue", "task-not-before"}) {
-        copy.headers().erase(old);
-    }
+    forget_attempts(copy.headers());
     return copy;
 }
 

@@ -228,13 +228,18 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
     switch (options_.what) {
     case action::list:
         result_.listed.push_back(std::move(about));
+        if (options_.json && options_.body_only)
+            append_whole_task(result_.shown, task.message);
         if (options_.count_max != 0 && result_.listed.size() >= options_.count_max)
             reader_->stop();
         break;
     case action::show:
-        result_.shown = options_.body_only ? std::string(task.message.body())
-                        : options_.json    ? render_line(details_of(task.message))
-                                           : render_details(details_of(task.message));
+        if (options_.body_only)
+            result_.shown = task.message.body();
+        else if (options_.json)
+            append_whole_task(result_.shown.erase(), task.message);
+        else
+            result_.shown = render_details(details_of(task.message));
         reader_->stop();
         break;
     case action::retry:

@@ -1,5 +1,6 @@
 #include <failed/listing.hpp>
 
+#include <broker/task_line.hpp>
 #include <failed/selection.hpp>
 #include <units/size.hpp>
 
@@ -101,6 +102,13 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
 
 std::string render_line(const json& object) {
     return dump(object) + "\n";
+}
+
+void append_whole_task(std::string& out, const delivery& task) {
+    out += dump(details_of(task));
+    out.back() = ','; // the object goes on
+    append_body_member(out, task.body());
+    out += "}\n";
 }
 
 std::string render_details(const json& details) {

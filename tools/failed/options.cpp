@@ -65,12 +65,14 @@ option_group selection_options(failed_options& out) {
 }
 
 option_group action_options(failed_options& out) {
-    return {"What to do",
-            {{"--limit", takes::number(out.count_max, {0}),
-              "ls: at most so many tasks ({default}; 0: all)"},
-             {"--json", takes::nothing(out.json), "ls, show: JSON, one object a line"},
-             {"--body", takes::nothing(out.body_only), "show: the body alone, as it is"},
-             {"-y,--yes", takes::nothing(out.is_confirmed), "rm all: do not ask"}}};
+    return {
+        "What to do",
+        {{"--limit", takes::number(out.count_max, {0}),
+          "ls: at most so many tasks ({default}; 0: all)"},
+         {"--json", takes::nothing(out.json), "ls, show: JSON, one object a line"},
+         {"--body", takes::nothing(out.body_only),
+          "show: the body alone, as it is; ls --json: whole tasks, for taskwire-producer --jsonl"},
+         {"-y,--yes", takes::nothing(out.is_confirmed), "rm all: do not ask"}}};
 }
 
 command_table table_of(failed_options& out) {

@@ -15,7 +15,7 @@ namespace taskwire::tools::failed {
 /// What a run has found and done.
 struct inspection_result {
     std::deque<failed_task> listed = {};
-    std::string shown = {};                  // the output of `show`
+    std::string shown = {};                  // the output of `show` and `ls --json --body`
     std::uint64_t done = 0;                  // retried or deleted
     std::uint64_t not_done = 0;              // stay in the failed queue
     std::uint64_t present = 0;               // tasks that were in the failed queue

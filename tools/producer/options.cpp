@@ -38,6 +38,7 @@ examples:
   taskwire-producer images -f *.jpg                       the files' contents
   taskwire-producer --delay 10m mails "$reminder"         not before ten minutes have passed
   taskwire-producer -e events -r user.created '{"id":7}'  through an exchange
+  taskwire-producer --jsonl mails < tasks.jsonl           lines like {"body":"hi","delay":"5m"}
   taskwire-producer --rejects left.txt mails < all.txt    keep what was not confirmed
 )";
 
@@ -48,7 +49,8 @@ exit status:
   0 all confirmed                     69 no broker
   1 some returned, nacked, refused    75 some unknown, or not all of the input was read
  64 wrong usage                       77 login or permission refused
- 66 no such file                      78 queue or exchange missing or unusable
+ 65 a bad line of --jsonl             78 queue or exchange missing or unusable
+ 66 no such file
 )";
 
 /// What the parser fills and check() turns into producer_options.
@@ -63,26 +65,6 @@ struct raw_options {
     bool stop_on_error = false;
 };
 
-/// Who types 0 mostly wants the opposite of what the broker does then.
-std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
-    std::string fault = parse_duration(text, out);
-    if (fault.empty() && out.count() == 0)
-        return "0 drops a task at once, unless a worker waits; without --ttl it never expires";
-    return fault;
-}
-
-std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out) {
-    wall_time found;
-    if (std::string fault = parse_time_point(text, found); !fault.empty())
-        return fault;
-    const auto now =
-        std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-    if (found > now + 10 * duration_max)
-        return fmt::format("'{}' is more than a hundred years away", text);
-    out = found;
-    return {};
-}
-
 option_group input_options(producer_options& out, raw_options& raw) {
     record_options& records = out.records;
     records.size_max = body_size_max_default;
@@ -93,6 +75,10 @@ option_group input_options(producer_options& out, raw_options& raw) {
          {"-d,--delimiter", takes::parsed("STRING", raw.delimiter, parse_delimiter),
           "stdin holds tasks that end in STRING, such as ';' or '\\0'; escapes are those of xargs"},
          {"-w,--whole", takes::nothing(raw.whole), "all of stdin is one task"},
+         {"--jsonl", takes::nothing(out.jsonl),
+          "each line of stdin is a JSON object: body or body_base64, and any of id, headers, "
+          "priority, routing_key, delay, at, ttl, type, correlation_id, reply_to, content_type, "
+          "app_id; these win over options"},
          {"-f,--file", takes::texts("FILE...", raw.files),
           "each file is one task; its name goes into the header `filename`"},
          {"--keep-empty", takes::nothing(records.keep_empty), "an empty line is a task, too"},
@@ -162,7 +148,7 @@ command_table table_of(producer_options& out, raw_options& raw) {
         .introduction = std::string(usage_text) + introduction,
         .groups = {input_options(out, raw), message_options(out, raw), delivery_options(out, raw)},
         .ending = ending,
-        .only_one = {{"lines", "null", "delimiter", "whole"},
+        .only_one = {{"lines", "null", "delimiter", "whole", "jsonl"},
                      {"stop-on-error", "max-errors"},
                      {"delay", "at"}},
         .section = "producer",
@@ -175,6 +161,9 @@ void check_framing(const command_line& line, const raw_options& raw, producer_op
     const bool delimited = line.given.contains("--delimiter");
     if (int{raw.lines} + int{raw.null} + int{raw.whole} + int{delimited} > 1)
         throw usage_error("only one of --lines, --null, --delimiter and --whole makes sense");
+    if (out.jsonl && (raw.null || raw.whole || delimited))
+        throw usage_error("--jsonl reads lines; leave out --null, --delimiter and --whole");
+    out.records.skip_blank = out.jsonl;
     if (raw.null)
         out.records.cut = framing::null;
     if (raw.whole)
@@ -229,6 +218,8 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
         out.input = input_kind::bodies;
         out.bodies = std::move(operands);
     }
+    if (out.jsonl && out.input != input_kind::standard_input)
+        throw usage_error("--jsonl reads stdin, and takes no BODY or --file: write < FILE");
 }
 
 /// A delayed task waits in queues that lead back to QUEUE.
@@ -238,15 +229,8 @@ void check_delay(producer_options& out) {
     if (out.delay && out.begin_at)
         throw usage_error("give either --delay or --at");
     const char* const name = out.delay ? "--delay" : "--at";
-    if (out.exchange)
-        throw usage_error(fmt::format("{} needs a QUEUE; there is none with --exchange", name));
-    if (out.properties.ttl)
-        throw usage_error(fmt::format(
-            "{} and --ttl exclude each other: a task that has waited keeps no --ttl", name));
-    if (!out.properties.cc.empty() || !out.properties.bcc.empty())
-        throw usage_error(fmt::format("{} delays the task for QUEUE only; --cc and --bcc would get "
-                                      "it at once",
-                                      name));
+    if (const std::string fault = fault_of_delay(out, name); !fault.empty())
+        throw usage_error(fault);
     plan_rungs(out.queue, delay_rungs()); // throws if a name is too long
     if (out.begin_at && *out.begin_at < std::chrono::system_clock::now())
         out.shared.warnings.emplace_back("--at is in the past: the tasks may begin at once");
@@ -307,6 +291,39 @@ std::string parse_window(const std::string& text, std::size_t& count, std::size_
         return "the window's size must be at least 1";
     count = number;
     bytes = size;
+    return {};
+}
+
+/// Who types 0 mostly wants the opposite of what the broker does then.
+std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
+    std::string fault = parse_duration(text, out);
+    if (fault.empty() && out.count() == 0)
+        return "0 drops a task at once, unless a worker waits; without --ttl it never expires";
+    return fault;
+}
+
+std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out) {
+    wall_time found;
+    if (std::string fault = parse_time_point(text, found); !fault.empty())
+        return fault;
+    const auto now =
+        std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+    if (found > now + 10 * duration_max)
+        return fmt::format("'{}' is more than a hundred years away", text);
+    out = found;
+    return {};
+}
+
+std::string fault_of_delay(const producer_options& options, std::string_view name) {
+    if (options.exchange)
+        return fmt::format("{} needs a QUEUE; there is none with --exchange", name);
+    if (options.properties.ttl)
+        return fmt::format("{} and --ttl exclude each other: a task that has waited keeps no --ttl",
+                           name);
+    if (!options.properties.cc.empty() || !options.properties.bcc.empty())
+        return fmt::format("{} delays the task for QUEUE only; --cc and --bcc would get "
+                           "it at once",
+                           name);
     return {};
 }
 

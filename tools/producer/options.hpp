@@ -46,6 +46,7 @@ struct producer_options {
     std::vector<std::string> bodies;
     std::vector<std::string> files;
     record_options records;
+    bool jsonl = false; // each record is a JSON object that describes a task
     id_choice id = id_choice::uuid;
 
     task_properties properties;
@@ -72,6 +73,13 @@ std::string short_help();
 
 /// Parses `N` or `N,SIZE`. Errors: returns what is wrong, "" if nothing is.
 std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes);
+
+/// The values of --ttl and --at, in the same way.
+std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out);
+std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out);
+
+/// Why no task can be delayed with these options; "" if one can. `name` asks for the delay.
+std::string fault_of_delay(const producer_options& options, std::string_view name);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

@@ -9,8 +9,8 @@ namespace {
 using clock = std::chrono::system_clock;
 
 /// The time before which no task that is published `now` may begin.
-std::optional<clock::time_point> begin_of(const producer_options& options, clock::time_point now) {
-    return options.delay ? now + *options.delay : options.begin_at;
+std::optional<clock::time_point> begin_of(const task_start& start, clock::time_point now) {
+    return start.delay ? now + *start.delay : start.at;
 }
 
 std::chrono::milliseconds time_between(clock::time_point now, clock::time_point then) {
@@ -19,8 +19,8 @@ std::chrono::milliseconds time_between(clock::time_point now, clock::time_point 
 
 } // namespace
 
-postponement postpone(const producer_options& options, clock::time_point now) {
-    const auto begin = begin_of(options, now);
+postponement postpone(const task_start& start, clock::time_point now) {
+    const auto begin = begin_of(start, now);
     if (!begin)
         return {};
     const auto since_1970 = std::chrono::ceil<std::chrono::milliseconds>(begin->time_since_epoch());
@@ -28,15 +28,15 @@ postponement postpone(const producer_options& options, clock::time_point now) {
     const delay_step first = next_delay_step(time_between(now, *begin));
     if (first.what == delay_step::kind::rung)
         result.rung = first.time;
-    if (options.delay)
-        result.due_in = *options.delay - result.rung.value_or(std::chrono::milliseconds{0});
+    if (start.delay)
+        result.due_in = *start.delay - result.rung.value_or(std::chrono::milliseconds{0});
     return result;
 }
 
-std::vector<std::chrono::milliseconds> needed_rungs(const producer_options& options,
+std::vector<std::chrono::milliseconds> needed_rungs(const task_start& start,
                                                     clock::time_point now) {
     std::vector<std::chrono::milliseconds> result;
-    if (const auto begin = begin_of(options, now))
+    if (const auto begin = begin_of(start, now))
         for (const std::chrono::milliseconds each : delay_rungs())
             if (each <= time_between(now, *begin))
                 result.push_back(each);

@@ -37,6 +37,7 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       progress_(strand_, says),
       watch_(strand_, says, context_, options.shared.reconnect.value_or(reconnect_default)),
       properties_(options.properties),
+      json_(options),
       tracker_([this](const tracked_task& task, task_fate fate) { on_settled(task, fate); }),
       doubtful_(strand_, watch_, options.queue,
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
@@ -246,6 +247,12 @@ asio::awaitable<void> producer::publish_stdin() {
 /// Each batch is in the file of --rejects before any of it is sent.
 asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
     for (const record& each : batch) {
+        std::optional<line_fault> fault;
+        if (options_.jsonl && !each.too_large && !is_stopped()) {
+            fault = json_.read(each.body);
+            if (!fault && lacks_rung(json_.settings().start))
+                co_await add_rungs(json_.settings().start);
+        }
         if (is_full(each.body.size()))
             co_await await_room(each.body.size());
         if (is_stopped() && !rejects_.keeps_unsent())
@@ -262,6 +269,10 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
         rejects_.remember(each, task);
         if (is_stopped())
             settle_unsubmitted(std::move(task), task_fate::unsent);
+        else if (fault)
+            refuse_line(each.body, *fault, std::move(task));
+        else if (options_.jsonl)
+            submit(json_.take_body(), std::move(task), &json_.settings());
         else
             submit(std::string(each.body), std::move(task));
     }

@@ -11,6 +11,7 @@
 #include <io/output.hpp>
 #include <io/wake_up.hpp>
 #include <producer/doubtful_tasks.hpp>
+#include <producer/json_task.hpp>
 #include <producer/options.hpp>
 #include <producer/property_builder.hpp>
 #include <producer/rejects_file.hpp>
@@ -76,7 +77,9 @@ class producer {
     asio::awaitable<void> find_target();
     asio::awaitable<bool> open_at_target();
     asio::awaitable<void> find_queue();
-    asio::awaitable<void> prepare_rungs();
+    asio::awaitable<void> prepare_rungs(task_start start);
+    bool lacks_rung(const task_start& start) const;
+    asio::awaitable<void> add_rungs(task_start start);
     asio::awaitable<void> find_copied_queues();
     asio::awaitable<void> look_for_moved_tasks();
 
@@ -84,8 +87,12 @@ class producer {
     bool is_stopped() const { return input_ == input_state::stopped; }
     bool is_unread() const { return (output_ && output_->pending() > 0) || rejects_.pending() > 0; }
 
+    // producer_messages.cpp: a task becomes a message
+    std::string make_id(std::string_view body, std::uint64_t line);
+    void submit(std::string body, tracked_task task, const own_settings* own = nullptr);
+
     // producer_outcomes.cpp: outcomes, and the end
-    void submit(std::string body, tracked_task task);
+    void refuse_line(std::string_view line, const line_fault& fault, tracked_task task);
     void refuse(std::string_view text, tracked_task task);
     void settle_unsubmitted(tracked_task task, task_fate fate);
     void check_errors();
@@ -134,10 +141,12 @@ class producer {
     client client_;
     publisher publisher_;
     property_builder properties_;
+    json_task_reader json_;
     uuid_source uuids_;
     task_tracker tracker_;
     doubtful_tasks doubtful_;
     spec::basic::publish method_;
+    std::optional<std::chrono::milliseconds> longest_rung_; // it and all shorter ones are prepared
 
     std::optional<std::uint64_t> total_; // tasks in the input, if known
     std::optional<clock::time_point> started_;
@@ -147,6 +156,7 @@ class producer {
     link_state link_ = link_state::needed;
     bool is_stdin_read_ = false; // to its end
     bool output_failed_ = false;
+    bool has_bad_lines_ = false;
     bool blocked_ = false;
     bool overdue_ = false; // a task that was given up still fills the library's window
     int second_signal_ = 0;

@@ -1,9 +1,7 @@
 #include <producer/producer.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <console/progress.hpp>
 #include <console/summary.hpp>
-#include <producer/postponement.hpp>
 #include <units/duration.hpp>
 #include <units/number.hpp>
 #include <units/size.hpp>
@@ -54,43 +52,17 @@ bool is_overdue(const publish_outcome& outcome) {
 
 } // namespace
 
-void producer::submit(std::string body, tracked_task task) {
-    std::string id;
-    switch (options_.id) {
-    case id_choice::uuid:
-        id = uuids_.next();
-        break;
-    case id_choice::sha256:
-        id = sha256_hex(body);
-        break;
-    case id_choice::line:
-        id = std::to_string(task.line);
-        break;
-    }
-    last_line_ = task.line;
-    task.size = body.size();
-    const auto now = std::chrono::system_clock::now();
-    const postponement until = postpone(options_, now);
-    const auto& properties =
-        properties_.make(id, static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now)),
-                         task.file, until);
-    spec::basic::publish method = method_;
-    std::string rung; // the tracker takes the task's own copy away
-    if (until.rung) {
-        rung = rung_of(options_.queue, *until.rung);
-        method.routing_key = rung;
-        task.queue = rung;
-    }
-    if (options_.print != print_choice::none)
-        task.id = id;
-    const std::uint64_t key = tracker_.add(std::move(task));
-    publisher_.publish(method, properties, std::move(body),
-                       [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
-}
-
 /// Settles a task that cannot be sent.
 void producer::refuse(std::string_view text, tracked_task task) {
     complain(fmt::format("{}: {}", label(task, options_.input), text));
+    settle_unsubmitted(std::move(task), task_fate::refused);
+    check_errors();
+}
+
+void producer::refuse_line(std::string_view line, const line_fault& fault, tracked_task task) {
+    has_bad_lines_ = true;
+    complain(
+        fmt::format("line {}, column {}: {}", task.line, column_of(line, fault.at), fault.text));
     settle_unsubmitted(std::move(task), task_fate::refused);
     check_errors();
 }
@@ -118,7 +90,7 @@ void producer::on_outcome(std::uint64_t key, const publish_outcome& outcome,
 bool producer::is_doubtful(std::uint64_t key, const publish_outcome& outcome) const {
     using kind = publish_outcome::kind;
     return (outcome.what() == kind::returned || outcome.what() == kind::nacked) &&
-           !options_.exchange && tracker_.find(key)->queue.empty();
+           !options_.exchange && tracker_.find(key)->routing_key.empty();
 }
 
 void producer::on_found(const doubtful_tasks::task& task, doubtful_tasks::finding found,
@@ -152,11 +124,13 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
         return task_fate::confirmed;
     case kind::returned:
         if (options_.exchange)
-            complain(fmt::format("{}: exchange '{}' routes key '{}' to no queue ({})", who,
-                                 *options_.exchange, options_.routing_key, outcome.text()));
+            complain(fmt::format(
+                "{}: exchange '{}' routes key '{}' to no queue ({})", who, *options_.exchange,
+                options_.jsonl ? task.routing_key : options_.routing_key, outcome.text()));
         else
             complain(fmt::format("{}: there is no queue '{}' ({})", who,
-                                 task.queue.empty() ? options_.queue : task.queue, outcome.text()));
+                                 task.routing_key.empty() ? options_.queue : task.routing_key,
+                                 outcome.text()));
         return task_fate::returned;
     case kind::nacked:
         complain(fmt::format(
@@ -178,9 +152,10 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
         return task_fate::refused;
     }
     if (is_about_message(outcome)) {
-        const std::string header = outcome.code() == errc::header_exceeds_frame_max
-                                       ? properties_.describe_largest_header()
-                                       : std::string{};
+        const std::string header =
+            !options_.jsonl && outcome.code() == errc::header_exceeds_frame_max
+                ? properties_.describe_largest_header()
+                : std::string{};
         complain(fmt::format("{}: {}", who, header.empty() ? outcome.text() : header));
         return task_fate::refused;
     }
@@ -360,7 +335,8 @@ int producer::finish() {
                                     .input_finished = is_complete,
                                     .output_failed = output_failed_,
                                     .second_signal = second_signal_,
-                                    .fault = fault_});
+                                    .fault = fault_,
+                                    .has_bad_lines = has_bad_lines_});
     says_.line().erase();
     if (!started_)
         return status;

@@ -2,6 +2,7 @@
 
 #include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
+#include <cli/usage_error.hpp>
 #include <producer/postponement.hpp>
 
 #include <fmt/format.h>
@@ -23,7 +24,7 @@ asio::awaitable<void> producer::find_target() {
         const std::vector<binding> bindings = bindings_of(options_.shared);
         co_await bind_queue(client_, options_.queue, bindings);
         if (!fault_)
-            co_await prepare_rungs();
+            co_await prepare_rungs(start_of(options_));
         co_await find_copied_queues();
         co_return;
     }
@@ -40,7 +41,7 @@ asio::awaitable<void> producer::find_target() {
 /// channel. False, and without a publisher, if the long way has to tell.
 asio::awaitable<bool> producer::open_at_target() {
     const task_properties& all = options_.properties;
-    if (options_.exchange == "" || options_.delay || options_.begin_at || !all.cc.empty() ||
+    if (options_.exchange == "" || start_of(options_).is_given() || !all.cc.empty() ||
         !all.bcc.empty() || !options_.shared.bind.empty())
         co_return false;
     co_await open_publisher();
@@ -81,8 +82,8 @@ asio::awaitable<void> producer::find_queue() {
 /// Delayed tasks wait there. A rung with other arguments would lose them, or keep them for another
 /// time. If the user may not declare rungs, an administrator may have done it: publishing will
 /// tell.
-asio::awaitable<void> producer::prepare_rungs() {
-    const auto times = needed_rungs(options_, std::chrono::system_clock::now());
+asio::awaitable<void> producer::prepare_rungs(task_start start) {
+    const auto times = needed_rungs(start, std::chrono::system_clock::now());
     const std::vector<planned_queue> rungs = plan_rungs(options_.queue, times);
     for (const planned_queue& rung : rungs) {
         std::string difference;
@@ -100,6 +101,34 @@ asio::awaitable<void> producer::prepare_rungs() {
             co_return;
         }
     }
+    if (!times.empty())
+        longest_rung_ = times.back();
+}
+
+bool producer::lacks_rung(const task_start& start) const {
+    return start.is_given() &&
+           postpone(start, std::chrono::system_clock::now()).rung > longest_rung_;
+}
+
+/// For a line of --jsonl that waits for longer than all before it. Earlier tasks are settled first,
+/// so that nobody else waits for the broker meanwhile.
+asio::awaitable<void> producer::add_rungs(task_start start) {
+    while (!is_stopped() && (tracker_.outstanding() > 0 || blocked_ || !watch_.is_connected()))
+        co_await changed_.wait();
+    if (is_stopped())
+        co_return;
+    try {
+        std::function<asio::awaitable<void>()> prepare = [this, start] {
+            return prepare_rungs(start);
+        };
+        co_await watch_.repeat_until_done(std::move(prepare));
+    } catch (const error& fault) {
+        on_lost(advise(fault, context_));
+    } catch (const usage_error& too_long) {
+        fail({too_long.what(), "delayed tasks need a QUEUE with a shorter name", too_long.code()});
+    }
+    if (fault_)
+        stop();
 }
 
 /// The broker returns a message only if none of its queues exists.
@@ -118,8 +147,7 @@ asio::awaitable<void> producer::find_copied_queues() {
 /// The newest task stays, so there is nothing to ask after a single one.
 asio::awaitable<void> producer::look_for_moved_tasks() {
     const std::uint64_t confirmed = tracker_.counts().confirmed;
-    const auto rungs = needed_rungs(options_, std::chrono::system_clock::now());
-    if (options_.exchange || confirmed <= 1 || !rungs.empty())
+    if (options_.exchange || confirmed <= 1 || longest_rung_)
         co_return;
     try {
         const auto work = co_await read_counts(client_, options_.queue);

@@ -67,6 +67,29 @@ const spec::basic::properties& property_builder::make(std::string_view id, std::
     return result_;
 }
 
+const spec::basic::properties& property_builder::overlay(const spec::basic::properties& own) {
+    using all = spec::basic::properties;
+    overlaid_ = result_;
+    for (const auto text : {&all::type, &all::content_type, &all::content_encoding,
+                            &all::correlation_id, &all::reply_to, &all::app_id, &all::expiration})
+        if (own.*text)
+            overlaid_.*text = own.*text;
+    if (own.priority)
+        overlaid_.priority = own.priority;
+    if (own.timestamp)
+        overlaid_.timestamp = own.timestamp;
+    if (own.headers)
+        overlaid_.headers = own.headers;
+    if (own.headers && result_.headers) {
+        overlaid_headers_ = table(*own.headers);
+        for (const auto& [name, value] : *result_.headers)
+            if (!own.headers->find(name))
+                overlaid_headers_.append(name, value);
+        overlaid_.headers = overlaid_headers_.view();
+    }
+    return overlaid_;
+}
+
 std::string property_builder::describe_largest_header() const {
     const auto largest = std::max_element(
         common_.headers.begin(), common_.headers.end(),

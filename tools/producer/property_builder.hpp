@@ -20,6 +20,10 @@ class property_builder {
     const spec::basic::properties& make(std::string_view id, std::uint64_t now_s,
                                         std::string_view file, const postponement& until = {});
 
+    /// Lays a task's own properties and headers over the last result of make(), but for the id.
+    /// The result refers to them, too.
+    const spec::basic::properties& overlay(const spec::basic::properties& own);
+
     /// Which header of all tasks is the largest, for when they do not fit into a frame; "" if
     /// there are none.
     std::string describe_largest_header() const;
@@ -30,6 +34,8 @@ class property_builder {
     table headers_;
     table own_headers_; // of one task
     spec::basic::properties result_;
+    table overlaid_headers_;
+    spec::basic::properties overlaid_;
 };
 
 } // namespace taskwire::tools::producer

@@ -79,6 +79,8 @@ std::optional<record> record_splitter::take(std::size_t size, std::size_t delimi
     const std::size_t begin = std::exchange(begin_, begin_ + framed_size);
     scanned_ = begin_;
     ++line_;
+    if (options_.skip_blank && body.find_first_not_of(" \t\r") == std::string_view::npos)
+        return std::nullopt;
     if (body.empty() && !options_.keep_empty && options_.cut != framing::whole)
         return std::nullopt;
     return record{.body = body,

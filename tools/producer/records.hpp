@@ -22,6 +22,7 @@ struct record_options {
     std::string delimiter = {}; // for framing::delimiter; not empty
     bool keep_empty = false;
     std::uint64_t size_max = std::numeric_limits<std::uint64_t>::max();
+    bool skip_blank = false; // records of nothing but white space
 };
 
 /// One task's body as it stood in the input; or a piece of one that is larger than size_max.

@@ -1,5 +1,7 @@
 #include <producer/results.hpp>
 
+#include <taskwire/printable.hpp>
+
 #include <nlohmann/json.hpp>
 
 namespace taskwire::tools::producer {
@@ -8,7 +10,7 @@ std::string print_line(print_choice choice, const tracked_task& task) {
     if (choice == print_choice::none)
         return {};
     if (choice == print_choice::id)
-        return task.id + "\n";
+        return printable(task.id) + "\n";
     nlohmann::ordered_json line;
     line["task"] = task.number;
     if (task.file.empty())
@@ -28,6 +30,8 @@ int exit_status(const run_end& end) {
         return to_int(*end.fault);
     if (end.counts.unknown > 0 || !end.input_finished)
         return to_int(exit_code::temporary);
+    if (end.has_bad_lines)
+        return to_int(exit_code::data_error);
     if (end.counts.errors() > 0 || end.output_failed)
         return to_int(exit_code::failed_tasks);
     return to_int(exit_code::ok);

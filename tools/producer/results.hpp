@@ -19,6 +19,7 @@ struct run_end {
     bool output_failed = false;          // stdout or --rejects could not be written
     int second_signal = 0;               // 0 = none
     std::optional<exit_code> fault = {}; // a fault that stopped the run
+    bool has_bad_lines = false;          // of --jsonl
 };
 
 int exit_status(const run_end& end);

@@ -12,10 +12,10 @@ enum class task_fate { confirmed, returned, nacked, unknown, refused, unsent };
 
 /// A task that was read, until it and all tasks before it are settled.
 struct tracked_task {
-    std::string id = {};       // kept only for --print
-    std::string rejected = {}; // what --rejects gets unless it is confirmed; "" if nothing
-    std::string file = {};     // "" if it does not come from a file
-    std::string queue = {};    // where it went, if not to QUEUE or an exchange
+    std::string id = {};          // kept only for --print
+    std::string rejected = {};    // what --rejects gets unless it is confirmed; "" if nothing
+    std::string file = {};        // "" if it does not come from a file
+    std::string routing_key = {}; // its rung; or, with --jsonl, its key for an exchange
     std::uint64_t number = 0;
     std::uint64_t line = 0;
     std::uint64_t size = 0; // bytes of its body

@@ -1,0 +1,202 @@
+#include <producer/json_object.hpp>
+
+#include <cli/option_value.hpp>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <utility>
+
+namespace taskwire::tools::producer {
+
+namespace {
+
+constexpr std::size_t member_count_max = 64; // far more than a task has
+
+/// Tells how far nlohmann-json has read, which its events do not.
+struct watched_iterator {
+    using iterator_category = std::input_iterator_tag;
+    using value_type = char;
+    using difference_type = std::ptrdiff_t;
+    using pointer = const char*;
+    using reference = char;
+
+    const char** at;
+
+    char operator*() const { return **at; }
+    watched_iterator& operator++() {
+        ++*at;
+        return *this;
+    }
+    bool operator==(const watched_iterator& other) const { return *at == *other.at; }
+};
+
+/// The cause in "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
+std::string cause_in(std::string_view what) {
+    what = what.substr(0, what.find("; last read"));
+    const std::size_t dash = what.find(" - ");
+    if (dash == std::string_view::npos)
+        return "this number is too large";
+    what.remove_prefix(dash + 3);
+    const bool is_about_lines = what.find("end of input") != std::string_view::npos;
+    return fmt::format("not JSON: {}{}", what,
+                       is_about_lines ? "; each object needs one line, as `jq -c` writes it" : "");
+}
+
+/// Takes the events of nlohmann::json::sax_parse(). Each returns false to stop it.
+class object_splitter {
+  public:
+    object_splitter(std::string_view line, std::vector<json_member>& out)
+        : line_(line), read_(line.data()), members_(out) {}
+
+    std::optional<line_fault> run() {
+        const char* end = line_.data() + line_.size();
+        nlohmann::json::sax_parse(watched_iterator{&read_}, watched_iterator{&end}, this);
+        return std::move(fault_);
+    }
+
+    bool null() { return end_value(nullptr); }
+    bool boolean(bool value) { return end_value(value); }
+    /// It is negative, and pika 1.2 reads 64 bits without a sign.
+    bool number_integer(std::int64_t value) {
+        return std::in_range<std::int32_t>(value)
+                   ? end_number(static_cast<std::int32_t>(value), true)
+                   : end_number(value, true);
+    }
+    bool number_unsigned(std::uint64_t value) {
+        return end_number(static_cast<std::int64_t>(value), std::in_range<std::int64_t>(value));
+    }
+    bool number_float(double value, const std::string& text) {
+        return end_number(value, text.find_first_of(".eE") != std::string::npos);
+    }
+    bool string(const std::string& value) {
+        if (depth_ == 1)
+            members_.back().text = value;
+        return end_value(value);
+    }
+    static bool binary(const nlohmann::json::binary_t& /*not in JSON*/) { return false; }
+
+    bool start_object(std::size_t /*size*/) { return enter(true); }
+    bool start_array(std::size_t /*size*/) {
+        return depth_ > 0
+                   ? enter(false)
+                   : refuse("an array is no task; `jq -c '.[]'` makes a line of each element");
+    }
+    bool end_object() { return leave(); }
+    bool end_array() { return leave(); }
+
+    bool key(const std::string& name) {
+        if (depth_ == 1) {
+            if (members_.size() == member_count_max)
+                return refuse(R"(too many fields; a task's data belong into "body")");
+            members_.push_back({.name = name, .at = line_.find('"', mark_)});
+            mark_ = line_.find_first_not_of(": \t\r\n", offset());
+        } else if (!headers_.empty()) {
+            if (name.size() > short_string_size_max)
+                return refuse(fmt::format("a header's name must not be longer than {} bytes",
+                                          short_string_size_max));
+            headers_.back().name = name;
+        }
+        return true;
+    }
+
+    bool parse_error(std::size_t count, const std::string& /*token*/,
+                     const nlohmann::json::exception& why) {
+        fault_ = {count - 1, cause_in(why.what())};
+        return false;
+    }
+
+  private:
+    /// An object or array of the headers whose end is still to come.
+    struct level {
+        bool is_object = true;
+        std::string name = {}; // of its next field
+        table fields = {};
+        array values = {};
+    };
+
+    std::size_t offset() const { return static_cast<std::size_t>(read_ - line_.data()); }
+
+    bool refuse(std::string text) {
+        fault_ = {depth_ == 0 ? 0 : offset() - 1, std::move(text)};
+        return false;
+    }
+
+    bool enter(bool is_object) {
+        if (headers_.size() == table_depth_max_default)
+            return refuse(fmt::format("headers must not nest deeper than {}", headers_.size()));
+        if (!headers_.empty() || (depth_ == 1 && members_.back().name == "headers"))
+            headers_.push_back({is_object});
+        ++depth_;
+        return true;
+    }
+
+    bool leave() {
+        if (--depth_ == 0)
+            return true;
+        if (headers_.empty())
+            return end_value(nullptr);
+        level ended = std::move(headers_.back());
+        headers_.pop_back();
+        if (!headers_.empty())
+            return ended.is_object ? end_value(ended.fields) : end_value(ended.values);
+        members_.back().fields = std::move(ended.fields);
+        return end_value(nullptr);
+    }
+
+    template <class Number>
+    bool end_number(Number value, bool is_exact) {
+        if (!is_exact && !headers_.empty())
+            return refuse("a header's number must fit into 64 bits with a sign; put it in quotes");
+        if (depth_ != 1)
+            return end_value(value);
+        end_member(line_.find_first_not_of("0123456789+-.eE", mark_)); // the parser has read on
+        return true;
+    }
+
+    template <class Value>
+    bool end_value(const Value& value) {
+        if (depth_ == 0)
+            return refuse(R"(a task is an object, such as {"body":"text"})");
+        if (depth_ == 1)
+            end_member(offset());
+        else if (!headers_.empty() && headers_.back().is_object)
+            headers_.back().fields.append(headers_.back().name, value);
+        else if (!headers_.empty())
+            headers_.back().values.append(value);
+        return true;
+    }
+
+    void end_member(std::size_t end) {
+        members_.back().source = line_.substr(mark_, end - mark_);
+        mark_ = end;
+    }
+
+    std::string_view line_;
+    const char* read_;
+    std::vector<json_member>& members_;
+    std::size_t depth_ = 0;
+    std::size_t mark_ = 0; // where the last member's value begins; after it, where it ends
+    std::vector<level> headers_;
+    std::optional<line_fault> fault_;
+};
+
+} // namespace
+
+std::optional<line_fault> split_object(std::string_view line, std::vector<json_member>& out) {
+    out.clear();
+    // The parser would take it for the end, and never see the rest.
+    if (const std::size_t at = line.find('\0'); at != std::string_view::npos)
+        return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
+    return object_splitter(line, out).run();
+}
+
+std::size_t column_of(std::string_view line, std::size_t at) {
+    const auto begins = [](char c) { return (static_cast<unsigned char>(c) & 0xc0U) != 0x80U; };
+    return 1 + static_cast<std::size_t>(std::ranges::count_if(line.substr(0, at), begins));
+}
+
+} // namespace taskwire::tools::producer

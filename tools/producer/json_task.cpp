@@ -1,0 +1,215 @@
+#include <producer/json_task.hpp>
+
+#include <broker/base64.hpp>
+#include <broker/message_copy.hpp>
+#include <cli/nearest_name.hpp>
+#include <cli/option_value.hpp>
+#include <units/duration.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+namespace taskwire::tools::producer {
+
+namespace {
+
+enum class field_use { body, text, headers, priority, timestamp, expiration, start, key, none };
+
+struct known_field {
+    std::string_view name;
+    field_use use = field_use::none;
+    std::optional<std::string_view> spec::basic::properties::* property = nullptr;
+};
+
+constexpr known_field known_fields[] = {
+    {"body", field_use::body},
+    {"body_base64", field_use::body},
+    {"id", field_use::text, &spec::basic::properties::message_id},
+    {"type", field_use::text, &spec::basic::properties::type},
+    {"content_type", field_use::text, &spec::basic::properties::content_type},
+    {"content_encoding", field_use::text, &spec::basic::properties::content_encoding},
+    {"correlation_id", field_use::text, &spec::basic::properties::correlation_id},
+    {"reply_to", field_use::text, &spec::basic::properties::reply_to},
+    {"app_id", field_use::text, &spec::basic::properties::app_id},
+    {"headers", field_use::headers},
+    {"priority", field_use::priority},
+    {"timestamp", field_use::timestamp},
+    {"ttl", field_use::expiration},
+    {"expiration", field_use::expiration},
+    {"delay", field_use::start},
+    {"at", field_use::start},
+    {"routing_key", field_use::key},
+    // What the worker prints about a task's past.
+    {"delivery"},
+    {"user_id"},
+    {"sent_at"},
+    {"failed_at"},
+    {"attempts"},
+    {"exit"},
+    {"error"},
+    {"body_size"}};
+
+constexpr std::size_t shown_name_size_max = 60;
+
+std::string describe_unknown(std::string_view name) {
+    std::vector<std::string> names;
+    for (const known_field& each : known_fields)
+        if (each.use != field_use::none)
+            names.emplace_back(each.name);
+    const std::string meant = nearest_name(name.substr(0, shown_name_size_max), names);
+    return meant.empty() ? R"(no such field; a task's data belong into "body")"
+                         : fmt::format(R"(no such field; did you mean "{}"?)", meant);
+}
+
+/// Has `text` hold a number, too. Data frames write 3.0 for 3 in a column that has gaps.
+std::string make_short_text(json_member& member) {
+    if (member.is_number())
+        member.text =
+            member.source.substr(0, member.source.size() - (member.source.ends_with(".0") ? 2 : 0));
+    else if (!member.is_string())
+        return "must be a string or a number";
+    if (member.text.size() > short_string_size_max)
+        return fmt::format("must not be longer than {} bytes", short_string_size_max);
+    return {};
+}
+
+template <class Number>
+std::string read_whole(std::string_view text, Number& out,
+                       Number max = std::numeric_limits<Number>::max()) {
+    const auto [stop, fault] = std::from_chars(text.begin(), text.end(), out);
+    if (fault != std::errc{} || stop != text.end() || out > max)
+        return fmt::format("must be a whole number from 0 to {}", max);
+    return {};
+}
+
+} // namespace
+
+std::optional<line_fault> json_task_reader::read(std::string_view line) {
+    own_ = {};
+    has_body_ = false;
+    if (auto fault = split_object(line, members_))
+        return fault;
+    for (json_member& each : members_) {
+        const bool is_first = &*std::ranges::find(members_, each.name, &json_member::name) == &each;
+        if (const std::string fault = is_first ? read_member(each) : "comes twice"; !fault.empty())
+            return line_fault{
+                each.at,
+                fmt::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
+    }
+    return check_whole();
+}
+
+std::string json_task_reader::read_member(json_member& member) {
+    const auto* const known = std::ranges::find(known_fields, member.name, &known_field::name);
+    if (known == std::end(known_fields))
+        return describe_unknown(member.name);
+    if (known->use == field_use::none || member.source == "null")
+        return {};
+    if (known->use != field_use::body && known->use != field_use::headers)
+        if (std::string fault = make_short_text(member); !fault.empty())
+            return fault;
+    switch (known->use) {
+    case field_use::body:
+        return read_body(member);
+    case field_use::headers:
+        return read_headers(member);
+    case field_use::priority:
+        return read_whole(member.text, own_.properties.priority.emplace());
+    case field_use::timestamp:
+        return read_whole(member.text, own_.properties.timestamp.emplace());
+    case field_use::expiration:
+        return read_expiration(member);
+    case field_use::start:
+        return read_start(member);
+    case field_use::key:
+        return read_routing_key(member);
+    case field_use::text:
+        own_.properties.*known->property = member.text;
+        break;
+    case field_use::none:
+        break;
+    }
+    return {};
+}
+
+std::string json_task_reader::read_body(json_member& member) {
+    if (std::exchange(has_body_, true))
+        return R"(give either "body" or "body_base64")";
+    if (member.name == "body")
+        body_ = member.is_string() ? std::move(member.text) : std::string(member.source);
+    else if (!member.is_string() || !decode_base64(std::move(member.text), body_))
+        return "must be a string in base64";
+    return {};
+}
+
+/// A task that is fed in again begins anew, as after `failed retry`.
+std::string json_task_reader::read_headers(json_member& member) {
+    if (!member.is_object())
+        return R"(must be an object, such as {"name":"value"})";
+    table kept;
+    for (const auto& [name, value] : member.fields.view()) {
+        if (name == "CC" || name == "BCC")
+            return "CC and BCC route a task to further queues; use --cc or --bcc";
+        if (!is_dropped_from_copies(name))
+            kept.append(name, value);
+    }
+    forget_attempts(kept);
+    member.fields = std::move(kept);
+    own_.properties.headers = member.fields.view();
+    return {};
+}
+
+std::string json_task_reader::read_expiration(json_member& member) {
+    if (own_.properties.expiration)
+        return R"(give either "ttl" or "expiration")";
+    timed_at_ = member.at;
+    std::string fault;
+    if (member.name == "ttl") {
+        std::chrono::milliseconds time{};
+        fault = parse_ttl(member.text, time);
+        member.text = std::to_string(time.count());
+    } else {
+        std::uint64_t time_ms = 0;
+        fault = read_whole(member.text, time_ms, std::uint64_t{duration_max.count()});
+        member.text = std::to_string(time_ms);
+    }
+    own_.properties.expiration = member.text;
+    return fault;
+}
+
+std::string json_task_reader::read_start(const json_member& member) {
+    if (own_.start.is_given())
+        return R"(give either "delay" or "at")";
+    timed_at_ = member.at;
+    return member.name == "delay" ? parse_duration(member.text, own_.start.delay.emplace())
+                                  : parse_begin(member.text, own_.start.at.emplace());
+}
+
+std::string json_task_reader::read_routing_key(const json_member& member) {
+    if (!options_.exchange)
+        return "needs --exchange; with --exchange '' it names a queue";
+    own_.routing_key = member.text;
+    return member.text.empty() ? "" : fault_of_name(member.text);
+}
+
+std::optional<line_fault> json_task_reader::check_whole() const {
+    if (!has_body_) {
+        const bool is_listed = std::ranges::count(members_, "body_size", &json_member::name) > 0;
+        return line_fault{0, is_listed ? R"("body" is missing; `ls --json --body` prints it)"
+                                       : R"("body" or "body_base64" is missing)"};
+    }
+    if (!own_.start.is_given() && !start_of(options_).is_given())
+        return std::nullopt;
+    if (own_.properties.expiration)
+        return line_fault{
+            timed_at_, "a delay and a ttl exclude each other: a task that has waited keeps no ttl"};
+    if (std::string fault = fault_of_delay(options_, "a delay"); !fault.empty())
+        return line_fault{timed_at_, std::move(fault)};
+    return std::nullopt;
+}
+
+} // namespace taskwire::tools::producer
