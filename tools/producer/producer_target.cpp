@@ -2,11 +2,13 @@
 
 #include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
+#include <cli/usage_error.hpp>
 #include <producer/postponement.hpp>
 
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 /// Where the tasks go: its queues, before the input is read and after.
@@ -14,10 +16,15 @@ namespace taskwire::tools::producer {
 
 /// Called before the input is read: a typo in a name must not consume or lose tasks.
 asio::awaitable<void> producer::find_target() {
+    const bool is_found = co_await open_at_target();
+    if (is_found)
+        co_return;
     if (!options_.exchange) {
         co_await find_queue();
+        const std::vector<binding> bindings = bindings_of(options_.shared);
+        co_await bind_queue(client_, options_.queue, bindings);
         if (!fault_)
-            co_await prepare_rungs();
+            co_await prepare_rungs(start_of(options_));
         co_await find_copied_queues();
         co_return;
     }
@@ -28,6 +35,32 @@ asio::awaitable<void> producer::find_target() {
     if (!found)
         fail(advise(reply_code::not_found,
                     fmt::format("no exchange '{}' in vhost", *options_.exchange), context_));
+}
+
+/// The short way, if the target is there and needs nothing else: it asks on the publisher's own
+/// channel. False, and without a publisher, if the long way has to tell.
+asio::awaitable<bool> producer::open_at_target() {
+    const task_properties& all = options_.properties;
+    if (options_.exchange == "" || start_of(options_).is_given() || !all.cc.empty() ||
+        !all.bcc.empty() || !options_.shared.bind.empty())
+        co_return false;
+    co_await open_publisher();
+    const publisher opened = std::exchange(publisher_, {});
+    const spec::exchange::declare exchange{.exchange = method_.exchange, .passive = true};
+    const spec::queue::declare queue{.queue = options_.queue, .passive = true};
+    try {
+        if (options_.exchange)
+            co_await opened.request(exchange);
+        else
+            co_await opened.request(queue);
+    } catch (const error& fault) {
+        const bool is_missing = fault.code() == reply_code::not_found && !is_away(fault);
+        if (!is_missing && fault.code() != reply_code::access_refused)
+            throw;
+        co_return false;
+    }
+    publisher_ = opened;
+    co_return true;
 }
 
 asio::awaitable<void> producer::find_queue() {
@@ -49,8 +82,8 @@ asio::awaitable<void> producer::find_queue() {
 /// Delayed tasks wait there. A rung with other arguments would lose them, or keep them for another
 /// time. If the user may not declare rungs, an administrator may have done it: publishing will
 /// tell.
-asio::awaitable<void> producer::prepare_rungs() {
-    const auto times = needed_rungs(options_, std::chrono::system_clock::now());
+asio::awaitable<void> producer::prepare_rungs(task_start start) {
+    const auto times = needed_rungs(start, std::chrono::system_clock::now());
     const std::vector<planned_queue> rungs = plan_rungs(options_.queue, times);
     for (const planned_queue& rung : rungs) {
         std::string difference;
@@ -68,6 +101,34 @@ asio::awaitable<void> producer::prepare_rungs() {
             co_return;
         }
     }
+    if (!times.empty())
+        longest_rung_ = times.back();
+}
+
+bool producer::lacks_rung(const task_start& start) const {
+    return start.is_given() &&
+           postpone(start, std::chrono::system_clock::now()).rung > longest_rung_;
+}
+
+/// For a line of --jsonl that waits for longer than all before it. Earlier tasks are settled first,
+/// so that nobody else waits for the broker meanwhile.
+asio::awaitable<void> producer::add_rungs(task_start start) {
+    while (!is_stopped() && (tracker_.outstanding() > 0 || blocked_ || !watch_.is_connected()))
+        co_await changed_.wait();
+    if (is_stopped())
+        co_return;
+    try {
+        std::function<asio::awaitable<void>()> prepare = [this, start] {
+            return prepare_rungs(start);
+        };
+        co_await watch_.repeat_until_done(std::move(prepare));
+    } catch (const error& fault) {
+        on_lost(advise(fault, context_));
+    } catch (const usage_error& too_long) {
+        fail({too_long.what(), "delayed tasks need a QUEUE with a shorter name", too_long.code()});
+    }
+    if (fault_)
+        stop();
 }
 
 /// The broker returns a message only if none of its queues exists.
@@ -83,10 +144,10 @@ asio::awaitable<void> producer::find_copied_queues() {
 
 /// A policy with a length limit and `drop-head` makes a quorum queue take every task, and move its
 /// oldest ones to the failed queue, where they do not run. While nobody consumes, the numbers tell.
+/// The newest task stays, so there is nothing to ask after a single one.
 asio::awaitable<void> producer::look_for_moved_tasks() {
     const std::uint64_t confirmed = tracker_.counts().confirmed;
-    const auto rungs = needed_rungs(options_, std::chrono::system_clock::now());
-    if (options_.exchange || confirmed == 0 || !rungs.empty())
+    if (options_.exchange || confirmed <= 1 || longest_rung_)
         co_return;
     try {
         const auto work = co_await read_counts(client_, options_.queue);
