@@ -38,7 +38,7 @@ foreach(version debian IN ZIP_LISTS versions suites)
         ${broker_sh} ${folder})
     on_newer(producer /usr/bin/python3 ${tests}/tools/producer_broker_test.py
         $<TARGET_FILE:taskwire-producer> ${broker_sh})
-    foreach(part IN ITEMS broker delay ending failed limits policies retry rights topology)
+    foreach(part IN ITEMS broker delay ending failed limits policies retry rights supply topology)
         on_newer(worker-${part} /usr/bin/python3 ${tests}/tools/worker_${part}_test.py ${tools}
             ${broker_sh} ${folder})
     endforeach()

@@ -77,9 +77,9 @@ install_missing() {
     return "$status"
 }
 
-# Debian starts a service as soon as it is installed. We only need RabbitMQ's files, and must not
-# start a broker on port 5672. So if we install it, and the administrator has no policy of his own,
-# services stay off while apt runs and at the next boot.
+# Debian starts a service as soon as it is installed. We only need the files of RabbitMQ and
+# Prometheus, and must open no port. So if we install them, and the administrator has no policy of his
+# own, services stay off while apt runs and at the next boot.
 policy=/usr/sbin/policy-rc.d
 
 forbid_services() {
@@ -89,9 +89,9 @@ forbid_services() {
     as_root chmod 755 "$policy"
 }
 
-disable_services() {
+disable_services() { # disable_services UNIT...
     if command -v systemctl >/dev/null; then
-        as_root systemctl disable rabbitmq-server.service epmd.service epmd.socket || true
+        as_root systemctl disable "$@" || true
     fi >/dev/null 2>&1
 }
 
@@ -119,10 +119,15 @@ main() {
             "As root, please run: $command" >&2
         return 1
     fi
+    local -a units=()
     if [[ " ${missing[*]} " == *" rabbitmq-server "* ]]; then
+        units+=(rabbitmq-server.service epmd.service epmd.socket)
+    fi
+    if [[ " ${missing[*]} " == *" prometheus "* ]]; then units+=(prometheus.service); fi
+    if ((${#units[@]} > 0)); then
         forbid_services
         install_missing "${missing[@]}"
-        disable_services
+        disable_services "${units[@]}"
     else
         install_missing "${missing[@]}"
     fi

@@ -37,8 +37,9 @@ TEST_CASE("orders are told in words") {
 TEST_CASE("every event but those that the worker tells itself has a line") {
     for (int each = 0; each <= static_cast<int>(kind::breaker_closed); ++each) {
         const auto what = static_cast<kind>(each);
-        const bool is_silent =
-            what == kind::over || what == kind::ack_lost || what == kind::command_unusable;
+        const bool is_silent = what == kind::written || what == kind::printed ||
+                               what == kind::over || what == kind::ack_lost ||
+                               what == kind::command_unusable;
         CAPTURE(each);
         CHECK(text_of({.what = what, .task = "7"}).empty() == is_silent);
         CHECK((describe({.what = what}, {}).level == event_level::silent) == is_silent);

@@ -112,6 +112,30 @@ class Queues(SupplyCase):
         self.assertEqual((self.count(), self.count(self.other)), (0, 0))
 
 
+class Sources(SupplyCase):
+    def test_bind_adds_to_the_bindings_that_are_there(self):
+        self.declare()
+        self.channel.queue_bind(self.queue, "amq.direct", self.queue)
+        worker = self.start("--bind", f"amq.topic:{self.queue}.*", "--max-tasks", "2", self.queue)
+        until(lambda: self.consumers(self.queue), "a consumer")
+        self.channel.basic_publish("amq.topic", self.queue + ".a", b"new", mandatory=True)
+        self.channel.basic_publish("amq.direct", self.queue, b"old", mandatory=True)
+        self.assertEqual(self.finish(worker, 0)[0], b"new\nold\n")
+        self.assertIn("'missing'", self.work("--bind", "missing:a", self.queue, expect=78)[1])
+        self.assertIn("for one queue", self.work("--bind", "amq.topic:a", *self.both, expect=64)[1])
+
+    def test_json_lines_can_be_fed_in_again(self):
+        bodies = [b"two\nlines", bytes(range(256)) * 4000, b""]
+        self.given(*bodies, message_id="id", type="mail", headers={"to": [1, "a"]})
+        out, _ = self.work("--jsonl", "--exit-when-empty", self.queue)
+        self.assertEqual(json.loads(out.splitlines()[0])["body"], "two\nlines")
+        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", "--create", self.other],
+                       input=out, check=True)
+        for each in bodies:
+            _, has, body = self.take(self.other)
+            self.assertEqual((body, has.message_id, has.type, has.headers["to"]), (each, "id", "mail", [1, "a"]))
+
+
 class Rate(SupplyCase):
     def test_tasks_begin_no_faster(self):
         for rate, count, command in (("20/s", 21, ECHO), ("5/s", 6, ()), ("200/s", 220, ())):

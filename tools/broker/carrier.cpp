@@ -64,6 +64,8 @@ asio::awaitable<void> carrier::open_if_closed() {
     try {
         connection_ = co_await connection::connect(strand_, to_);
         watch_connection();
+        if (has_ended_) // meanwhile; the connection would keep the program from ending
+            throw error(failure{make_error_code(errc::cancelled)});
         publisher_ = co_await publisher::open(connection_);
     } catch (const error& fault) {
         connection_ = {};

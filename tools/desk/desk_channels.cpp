@@ -69,7 +69,7 @@ void desk::give_back_waiting(const task_channel& from, const held_task* but) {
         return;
     for (const delivery_number number : std::deque(from.waiting))
         if (held_task& each = tasks_.at(number); &each != but)
-            each.must_be_noted ? note_lost_runs(each) : give_back(each, {});
+            give_back(each, {});
 }
 
 // --- tasks that run alone

@@ -1,5 +1,7 @@
 #include <worker/bodies.hpp>
 
+#include <broker/task_line.hpp>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -13,53 +15,60 @@ constexpr std::size_t piece_size_max = std::size_t{256} << 10U;
 
 } // namespace
 
-void bodies::write(desk::delivery_number task, std::shared_ptr<const delivery> message) {
-    unwritten_.push_back({task, std::move(message)});
-    write_more();
+void bodies::write(desk::delivery_number task, const std::shared_ptr<const delivery>& message) {
+    if (!waiting_.empty() || !pass(task, *message))
+        waiting_.push_back({task, message});
+    await_output();
 }
 
 void bodies::forget(desk::delivery_number task) {
-    const auto found = std::find_if(unwritten_.begin(), unwritten_.end(),
-                                    [task](const auto& each) { return each.task == task; });
-    if (found == unwritten_.end())
-        return;
-    const auto place = static_cast<std::size_t>(found - unwritten_.begin());
-    if (place < passed_ || (place == passed_ && offset_ > 0))
-        found->is_forgotten = true;
+    if (const auto found = std::ranges::find(passed_, task, &passed_body::task);
+        found != passed_.end())
+        passed_.erase(found);
+    else if (offset_ > 0 && waiting_.front().task == task)
+        waiting_.front().task = forgotten;
     else
-        unwritten_.erase(found);
+        std::erase_if(waiting_, [task](const waiting_body& each) { return each.task == task; });
 }
 
-void bodies::write_more() {
-    bool is_long_over = false; // then it is told before others begin
-    while (passed_ < unwritten_.size() && out_.pending() < piece_size_max && !is_long_over) {
-        unwritten_body& next = unwritten_[passed_];
-        const std::string_view body = next.message->body();
-        const std::string_view piece = body.substr(offset_, piece_size_max);
-        out_.write(piece);
-        offset_ += piece.size();
-        if (offset_ == body.size()) {
-            out_.write(std::string_view(&terminator_, 1));
-            next.end = out_.queued();
-            is_long_over = body.size() > piece_size_max;
-            offset_ = 0;
-            ++passed_;
-        }
+/// Gives the output one piece, if it has room. True if that was the last.
+bool bodies::pass(desk::delivery_number task, const delivery& message) {
+    if (out_.pending() >= piece_size_max)
+        return false;
+    if (as_json_ && offset_ == 0) {
+        line_.clear();
+        append_task_line(line_, message);
     }
-    if (!unwritten_.empty() && !std::exchange(is_awaiting_, true))
+    const std::string_view rest = (as_json_ ? line_ : message.body()).substr(offset_);
+    out_.write(rest.substr(0, piece_size_max));
+    offset_ = rest.size() > piece_size_max ? offset_ + piece_size_max : 0;
+    if (offset_ > 0)
+        return false;
+    out_.write(std::string_view(&terminator_, 1));
+    if (task != forgotten)
+        passed_.push_back({task, out_.queued()});
+    return true;
+}
+
+void bodies::await_output() {
+    if (!std::exchange(is_awaiting_, true))
         out_.when_written([this] { on_written(); });
 }
 
 void bodies::on_written() {
     is_awaiting_ = false;
     std::vector<desk::delivery_number> written;
-    while (passed_ > 0 && unwritten_.front().end <= out_.written()) {
-        if (!unwritten_.front().is_forgotten)
-            written.push_back(unwritten_.front().task);
-        unwritten_.pop_front();
-        --passed_;
+    written.reserve(passed_.size());
+    for (; !passed_.empty() && passed_.front().end <= out_.written(); passed_.pop_front())
+        written.push_back(passed_.front().task);
+    // The end of a long one is told before others begin.
+    for (bool is_long = false; !is_long && !waiting_.empty(); waiting_.pop_front()) {
+        is_long = offset_ > 0;
+        if (!pass(waiting_.front().task, *waiting_.front().message))
+            break;
     }
-    write_more();
+    if (!waiting_.empty() || !passed_.empty())
+        await_output();
     on_written_(written);
 }
 

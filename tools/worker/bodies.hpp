@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -22,30 +23,42 @@ class bodies {
   public:
     using written_function = std::function<void(const std::vector<desk::delivery_number>&)>;
 
-    bodies(output& out, char terminator, written_function on_written)
-        : out_(out), terminator_(terminator), on_written_(std::move(on_written)) {}
+    /// `as_json`: whole tasks instead of their bodies; see append_task_line.
+    bodies(output& out, char terminator, written_function on_written, bool as_json = false)
+        : out_(out),
+          terminator_(terminator),
+          as_json_(as_json),
+          on_written_(std::move(on_written)) {}
 
-    void write(desk::delivery_number task, std::shared_ptr<const delivery> message);
+    void write(desk::delivery_number task, const std::shared_ptr<const delivery>& message);
     /// Nobody waits for the task's body any longer. If it has begun, it is written to its end.
     void forget(desk::delivery_number task);
 
   private:
-    struct unwritten_body {
+    static constexpr desk::delivery_number forgotten = 0;
+
+    struct waiting_body {
         desk::delivery_number task;
         std::shared_ptr<const delivery> message;
-        bool is_forgotten = false;
-        std::uint64_t end = 0; // position in the output, once that has all of it
+    };
+    /// The output has all of it.
+    struct passed_body {
+        desk::delivery_number task;
+        std::uint64_t end; // its position there
     };
 
-    void write_more();
+    bool pass(desk::delivery_number task, const delivery& message);
+    void await_output();
     void on_written();
 
     output& out_;
     char terminator_;
+    bool as_json_;
     written_function on_written_;
-    std::deque<unwritten_body> unwritten_;
-    std::size_t passed_ = 0; // how many the output has
-    std::size_t offset_ = 0; // in the next one
+    std::deque<waiting_body> waiting_;
+    std::deque<passed_body> passed_;
+    std::string line_;       // of the first that waits, as JSON
+    std::size_t offset_ = 0; // in that one
     bool is_awaiting_ = false;
 };
 

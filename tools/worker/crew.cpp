@@ -42,8 +42,10 @@ crew::crew(const strand& executor, const run_tools& tools, carrier& by, uuid_sou
       queues_(queues),
       tell_(std::move(tell)),
       ids_(ids),
-      bodies_(tools.out, tools.options.terminator(),
-              [this](const auto& written) { this->tell(&desk::desk::written, written); }),
+      bodies_(
+          tools.out, tools.options.terminator(),
+          [this](const auto& written) { this->tell(&desk::desk::written, written); },
+          tools.options.writes_json),
       desk_(make_desk_options(tools.options)),
       timer_(executor),
       changed_(executor) {

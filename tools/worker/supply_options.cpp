@@ -115,6 +115,10 @@ void complete_supply(const raw_supply& raw, worker_options& options) {
                                       "fewer --jobs",
                                       options.jobs, options.queues.size(), channel_count_max));
     }
+    if (options.queues.size() > 1 && !options.shared.bind.empty()) {
+        throw usage_error("--bind is for one queue: several would each get every task. Bind each "
+                          "by taskwire-producer --create --bind");
+    }
     if (options.batch_size)
         check_batch(options);
     if (options.batch_size && options.batch_wait > options.ack_deadline / 2)

@@ -182,6 +182,9 @@ asio::awaitable<void> worker::prepare_queue(const work_queue& queue) {
         say_.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
                               queue.failed));
     }
+    const std::vector<binding> bindings = bindings_of(options_.shared);
+    if (!status_.has_fault())
+        co_await bind_queue(client_, queue.name, bindings);
 }
 
 asio::awaitable<void> worker::check_failed_queue(const work_queue& queue) {
