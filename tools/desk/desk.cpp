@@ -242,8 +242,7 @@ void desk::start_waiting() {
 /// The oldest task that no rule keeps waiting.
 held_task* desk::next_to_begin() {
     if (count(held_task::stage::waiting) == 0 || slots_.free_count() == 0 ||
-        drain_ > drain_state::surplus || !breaker_.may_begin(busy_count(), now_) ||
-        !is_due(pace_.next_at()))
+        !breaker_.may_begin(busy_count(), now_) || !is_due(pace_.next_at()))
         return nullptr;
     if (held_task* const lone = find_lone_task())
         return is_alone() ? lone : nullptr;

@@ -123,12 +123,14 @@ std::string man_page(const command_table& table, const std::vector<std::string>&
     auto sections = sort_paragraphs(table);
     sections["NAME"] = roff(name + " - " + table.summary) + "\n";
     sections["OPTIONS"] = options(table);
-    sections["ENVIRONMENT"] =
-        item("AMQP_URL", "the broker, unless an option names it") +
-        item("TASKWIRE_<OPTION>",
-             fmt::format("an option that is not among the arguments, such as {}; it wins over the "
-                         "file of --config, where [{}] begins the lines for this tool alone",
-                         environment_name(*table.find("--url-file")), table.section));
+    if (const option* const example = table.find("--url-file"))
+        sections["ENVIRONMENT"] =
+            item("AMQP_URL", "the broker, unless an option names it") +
+            item("TASKWIRE_<OPTION>",
+                 fmt::format(
+                     "an option that is not among the arguments, such as {}; it wins over the "
+                     "file of --config, where [{}] begins the lines for this tool alone",
+                     environment_name(*example), table.section));
     for (const std::string& each : others)
         if (each != name)
             sections["SEE ALSO"] += fmt::format(".BR {} (1),\n", roff(each));
@@ -138,7 +140,8 @@ std::string man_page(const command_table& table, const std::vector<std::string>&
                     roff(in_capitals(name)));
     for (const char* title : {"NAME", "SYNOPSIS", "DESCRIPTION", "EXAMPLES", "OPTIONS",
                               "EXIT STATUS", "ENVIRONMENT", "SEE ALSO"})
-        page += fmt::format(".SH {}\n{}", title, sections.at(title));
+        if (sections.contains(title))
+            page += fmt::format(".SH {}\n{}", title, sections.at(title));
     return page;
 }
 
