@@ -4,10 +4,12 @@
 Usage: worker_supply_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import collections
+import datetime
 import json
 import signal
 import subprocess
 import time
+import unittest
 
 import worker_support
 from worker_support import Gate, WorkerCase, until
@@ -73,6 +75,33 @@ class Queues(SupplyCase):
             self.fill(self.other, range(30, 60))
             done = self.lines("--strict", *self.both, "--exit-when-empty", *command)
             self.assertEqual([int(each[place]) for each in done], list(range(60)))
+
+    @unittest.skipUnless(LONG, "it measures times")
+    def test_no_lower_task_begins_once_a_higher_one_has_been_ready_for_200_ms(self):
+        self.fill(self.other, range(20_000))
+        self.fill(self.queue, [])
+        self.channel.confirm_delivery()
+        with open(self.folder.name + "/log", "w+", encoding="ascii") as log:
+            worker = self.start("--strict", *self.both, "-j4", "-v", "--log-format", "json", "--", "sleep", "0.005",
+                                stderr=log)
+            ready_at = {}
+            for number in range(500):  # alone and in bursts
+                self.connection.sleep(0.1 if number % 50 < 10 else 0)
+                self.publish(b"", message_id=f"high{number}")
+                ready_at[f"high{number}"] = time.time()
+            self.until_count(0)
+            worker.terminate()
+            worker.wait()
+            log.seek(0)
+            begins = [each for each in map(json.loads, log) if each["event"] == "begun"]
+        longest_s = 0
+        for each in begins:
+            if not ready_at.pop(each["task"], None) and ready_at:
+                begun_at = datetime.datetime.fromisoformat(each["time"]).timestamp()
+                longest_s = max(longest_s, begun_at - min(ready_at.values()))
+        print(f"{len(begins)} tasks; a higher one was ready for {longest_s * 1000:.0f} ms at most")
+        self.assertGreater(len(begins), 1000)
+        self.assertLess(longest_s, 0.2)
 
     def test_a_higher_task_goes_back_while_no_slot_is_free_and_still_comes_first(self):
         self.fill(self.other, ["low1", "low2"])
