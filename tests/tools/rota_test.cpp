@@ -96,20 +96,21 @@ TEST_SUITE("a rota") {
 
     TEST_CASE("changes no channel while the weights fit the slots, and few otherwise") {
         CHECK(backlog({.slot_count = 6, .weights = {4, 2}}, {5ms, 5ms}).change_count == 6);
-        CHECK(backlog({.slot_count = 1, .weights = {4, 2}}, {1ms, 1ms}).change_count < 200);
+        CHECK(backlog({.slot_count = 1, .weights = {4, 2}}, {1ms, 1ms}).change_count < 500);
     }
 
-    TEST_CASE("shares time, not tasks") {
+    TEST_CASE("shares time, but short tasks by their number") {
+        CHECK(backlog({.slot_count = 6, .weights = {4, 2}}, {5ms, 3ms}).begun[1] == about(3333));
         const backlog run({.slot_count = 3, .weights = {1, 1}}, {100ms, 900ms});
         CHECK(run.begun[1] == about(1000));
     }
 
     TEST_CASE("lends the last slot of a share to nobody") {
-        CHECK(backlog({.slot_count = 2, .weights = {1, 1}}, {1s, 1ms}).gap_max < 1010ms);
+        CHECK(backlog({.slot_count = 2, .weights = {1, 1}}, {1ms, 1s}).gap_max < 10ms);
     }
 
     TEST_CASE("shares a rate, and uses it up") {
-        const backlog run({.slot_count = 4, .weights = {3, 1}, .rate = {1s}}, {0ms, 0ms});
+        const backlog run({.slot_count = 4, .weights = {3, 1}, .rate = {1s}}, {0ms, 110ms});
         CHECK(run.begun[1] == about(2500));
         CHECK(run.now - time_point{} == 9999s + 2ms);
     }

@@ -110,8 +110,12 @@ void desk::abandon(held_task& task, task_fate as) {
 }
 
 void desk::finish(held_task& task, task_end how) {
-    if (slots_.tasks_in(task.slot) == 1)
+    if (slots_.tasks_in(task.slot) == 1) {
+        const auto time = now_ - task.begun_at.value_or(now_);
+        if (time < rota::run_time_min)
+            rota_.charge(task.queue(), rota::run_time_min - time);
         pass_slot_on(task);
+    }
     slots_.leave(task.slot);
     if (const auto found = turns_.find(task.slot); found != turns_.end())
         std::erase(found->second, task.number);

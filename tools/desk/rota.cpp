@@ -7,6 +7,8 @@ namespace {
 
 /// A queue that lags by so much gets one slot above its share; no lag gets it more.
 constexpr double lag_s_per_slot = 0.2;
+/// What was charged in about this time adds to that, or short tasks would change channels often.
+constexpr double charge_memory_s = 0.1;
 /// In slots, for a queue whose channel consumes already: to change one costs round trips.
 constexpr double head_start = 0.25;
 
@@ -49,6 +51,7 @@ double rota::active_weight() const {
 
 void rota::charge(std::size_t queue, std::chrono::duration<double> time) {
     queues_[queue].lag_s -= time.count();
+    charged_s_ += time.count();
 }
 
 /// What the queues that have tasks have used together is due to them by their weights. An empty one
@@ -56,6 +59,7 @@ void rota::charge(std::size_t queue, std::chrono::duration<double> time) {
 void rota::account(time_point now) {
     const std::chrono::duration<double> passed = now - planned_at_;
     planned_at_ = now;
+    charged_s_ /= 1 + passed.count() / charge_memory_s;
     double used_s = 0;
     for (entry& each : queues_) {
         each.lag_s -= passed.count() * static_cast<double>(each.load.running);
@@ -72,14 +76,14 @@ void rota::give_seats(std::size_t count) {
     std::size_t shared = count;
     for (const entry& each : queues_)
         shared += each.has_tasks() ? each.load.running : 0;
-    const auto claim_of = [shared, weight = active_weight()](const entry& each) {
+    const auto claim_of = [this, shared, weight = active_weight()](const entry& each) {
         const double share = static_cast<double>(shared) * each.weight / weight;
         const std::size_t has = each.load.running + each.seats;
         const bool is_supplied = each.load.waiting + each.load.hungry > each.seats;
         // The first slot of a share is never lent: the other's task might run for hours.
         return std::pair(has == 0 && share >= 1,
                          share - static_cast<double>(has) + (is_supplied ? head_start : 0) +
-                             std::clamp(each.lag_s / lag_s_per_slot, -1.0, 1.0));
+                             std::clamp(each.lag_s / (lag_s_per_slot + charged_s_), -1.0, 1.0));
     };
     for (; count > 0; --count) {
         entry* best = nullptr;

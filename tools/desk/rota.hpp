@@ -32,6 +32,9 @@ class rota {
     /// After a look that has found tasks.
     static constexpr std::chrono::milliseconds look_pause{20};
 
+    /// No run counts for less: the time of a short one tells of the machine, not of the task.
+    static constexpr std::chrono::milliseconds run_time_min{100};
+
     rota(const std::vector<std::uint32_t>& weights, bool is_strict);
 
     // in
@@ -80,6 +83,7 @@ class rota {
 
     std::vector<entry> queues_;
     time_point planned_at_ = {};
+    double charged_s_ = 0; // lately
     bool is_strict_;
 };
 
