@@ -49,6 +49,17 @@ TEST_SUITE("consumer") {
         CHECK(take(with.from.next(use_future)).body() == "on its way");
     }
 
+    TEST_CASE("cancelled, then replaced: its channel closes") {
+        consuming with;
+        auto stopping = with.from.cancel(use_future);
+        with.far.expect<b::cancel>();
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        take(std::move(stopping));
+        with.expect_nothing_else(); // and nothing holds the consumer but its handle
+        with.from = {};
+        with.far.expect<ch::close>();
+    }
+
     TEST_CASE("the broker ends a consumer without acknowledgements: what came can be taken") {
         consuming with{{.no_ack = true}};
         with.deliver(1, "x");

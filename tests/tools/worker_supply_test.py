@@ -183,6 +183,10 @@ class Rate(SupplyCase):
                          [[self.queue, str(each), "0"] for each in range(2, 10)])
         self.assertEqual(len(self.finish(slow, 0)[0].splitlines()), 2)
 
+    def test_a_channel_closes_when_the_next_opens(self):
+        self.fill(self.queue, range(8))
+        self.work("--rate", "5/s", "--max-tasks", "8", self.queue, "true", url=self.broker + "?channel_max=5")
+
     def test_a_wait_for_the_rate_is_no_idleness(self):
         self.fill(self.queue, range(2))
         self.assertEqual(len(self.lines("--rate", "1/3s", "--exit-when-idle", "2s", "--max-tasks", "2",

@@ -20,6 +20,15 @@ class handle {
               if (auto strong = weak.lock())
                   asio::post(strong->get_strand(), [strong, held] { strong->release(held); });
           }) {}
+    handle(const handle&) = default;
+    handle(handle&&) noexcept = default;
+    /// The old guard must go before its core, or it finds nothing to release.
+    handle& operator=(handle other) noexcept {
+        core_.swap(other.core_);
+        guard_.swap(other.guard_);
+        return *this;
+    }
+    ~handle() = default;
 
     const std::shared_ptr<Core>& core() const { return core_; }
     /// Keeps the core open; shared by all copies and by handles on what depends on it.
