@@ -25,11 +25,11 @@ class Modes(WorkerCase):
 
     @needs_terminal
     def test_on_a_terminal_parallel_tasks_have_tags(self):
-        for jobs, no_color, line in (("2", "", b"\x1b[36m       a |\x1b[0m one"), ("2", "1", b"       a | one"),
-                                     ("1", "", b"one")):
+        for options, no_color, line in (("-j2", "", b"\x1b[36m       a |\x1b[0m one"), ("-j1", "", b"one"),
+                                        ("-j2 --output group", "1", b"       a | one")):
             self.given(b"", message_id="a")
             ours, theirs = pty.openpty()
-            worker = self.start("-q", "-j", jobs, "--exit-when-empty", self.queue, *BOTH, stdout=theirs,
+            worker = self.start("-q", *options.split(), "--exit-when-empty", self.queue, *BOTH, stdout=theirs,
                                 env={**os.environ, "TERM": "xterm", "NO_COLOR": no_color})
             os.close(theirs)
             self.assertEqual(shown_on(ours).splitlines()[0], line)

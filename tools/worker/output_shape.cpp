@@ -20,33 +20,26 @@ std::string tag_of(std::string_view id, std::size_t slot, bool has_color) {
 }
 
 std::string_view output_shape::take(std::string_view bytes) {
-    result_.clear();
-    switch (mode_) {
-    case output_mode::automatic:
-    case output_mode::raw:
-        return bytes;
-    case output_mode::tag:
-        while (!bytes.empty()) {
-            const auto line = bytes.substr(0, std::min(bytes.find('\n'), bytes.size()) + 1);
-            if (!std::exchange(is_in_line_, !line.ends_with('\n')))
-                result_ += tag_;
-            result_ += line;
-            bytes.remove_prefix(line.size());
-        }
-        break;
-    case output_mode::group:
-        held_ += bytes;
-        if (held_.size() > held_max_)
-            result_.swap(held_);
-        break;
-    case output_mode::discard:
-        break;
+    if (mode_ != output_mode::tag && mode_ != output_mode::group)
+        return mode_ == output_mode::discard ? "" : bytes;
+    while (!tag_.empty() && !bytes.empty()) {
+        const auto line = bytes.substr(0, std::min(bytes.find('\n'), bytes.size()) + 1);
+        if (!std::exchange(is_in_line_, !line.ends_with('\n')))
+            held_ += tag_;
+        held_ += line;
+        bytes.remove_prefix(line.size());
     }
+    held_ += bytes;
+    result_.clear();
+    if (held_.size() > held_max_)
+        result_.swap(held_);
     return result_;
 }
 
 std::string_view output_shape::end() {
-    return is_in_line_ ? "\n" : std::string_view(held_);
+    if (is_in_line_)
+        held_ += '\n';
+    return held_;
 }
 
 } // namespace taskwire::tools::worker

@@ -19,7 +19,7 @@ std::string tag_of(std::string_view id, std::size_t slot, bool has_color);
 /// *Thread safety*: none.
 class output_shape {
   public:
-    /// `held_max`: a group that grows beyond it is passed on in parts.
+    /// A group may have a `tag`, too. `held_max`: one that grows beyond it is passed on in parts.
     explicit output_shape(output_mode mode = output_mode::raw, std::string tag = {},
                           std::size_t held_max = 0)
         : mode_(mode), tag_(std::move(tag)), held_max_(held_max) {}

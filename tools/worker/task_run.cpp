@@ -168,9 +168,10 @@ void task_run::open_output(child_spec& spec) {
 output_shape task_run::shape_for(const terminal& screen, std::size_t held_max) const {
     const output_mode mode = tools_.options.printing;
     const bool is_crowded = screen.is_tty && tools_.options.jobs > 1;
+    const auto tag = [&] { return tag_of(info_.id, info_.slot - 1, screen.color); };
     if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))
-        return output_shape(output_mode::tag, tag_of(info_.id, info_.slot - 1, screen.color));
-    return output_shape(mode, {}, held_max);
+        return output_shape(output_mode::tag, tag());
+    return output_shape(mode, is_crowded ? tag() : "", held_max);
 }
 
 void task_run::tell_lines(std::string_view bytes) {
