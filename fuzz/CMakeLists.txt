@@ -36,7 +36,7 @@ if(TASKWIRE_BUILD_FUZZ)
     target_compile_options(taskwire_proto PRIVATE -fsanitize=fuzzer-no-link)
 endif()
 
-# Real fuzzing: half a minute a target, ten with `tests/run.sh --long`, in a build of its own. One
+# Real fuzzing: 15 s a target, ten minutes with `tests/run.sh --long`, in a build of its own. One
 # build is enough, so not again under each sanitizer. Skipped where there is no clang 19.
 if(TASKWIRE_BUILD_TESTS AND NOT TASKWIRE_SANITIZE)
     add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh all)

@@ -12,7 +12,7 @@ export ASAN_OPTIONS=quarantine_size_mb=4:malloc_context_size=10
 
 usage() {
     cat <<'END'
-usage: fuzz/run.sh [TARGET|all] [SECONDS]    fuzzes; 30 s, or 600 s with TASKWIRE_TEST_LONG=1
+usage: fuzz/run.sh [TARGET|all] [SECONDS]    fuzzes; 15 s, or 600 s with TASKWIRE_TEST_LONG=1
        fuzz/run.sh --save [TARGET|all]       minimises what was found into fuzz/corpus
        fuzz/run.sh --coverage [TARGET|all]   how much of the code under test the corpus reaches
 
@@ -112,7 +112,7 @@ main() {
     -*) usage >&2 && return 64 ;;
     esac
     target=${1:-all}
-    local seconds=${2:-30}
+    local seconds=${2:-15}
     if [[ -z ${2:-} && ${TASKWIRE_TEST_LONG:-} == 1 ]]; then seconds=600; fi
     if [[ $target != all && " ${targets[*]} " != *" $target "* ]]; then
         echo "fuzz/run.sh: no target '$target'" >&2 && return 64

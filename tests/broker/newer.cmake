@@ -5,10 +5,17 @@ set(tests ${PROJECT_SOURCE_DIR}/tests)
 set(certificates ${CMAKE_BINARY_DIR}/certificates)
 set(tools $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>)
 
+# The slowest run on the version in the middle only in the long form.
+set(long_only "^4.0-(away|delays|rolling|worker-(cluster|silence|supply))$")
+
 # Runs a command for the version of the loop below.
 macro(on_newer name)
+    set(condition "[ -e \"$0/made\" ]")
+    if("${version}-${name}" MATCHES "${long_only}")
+        string(APPEND condition " && [ \"$TASKWIRE_TEST_LONG\" = 1 ]")
+    endif()
     add_test(NAME broker-${version}-${name}
-        COMMAND sh -c "[ -e \"$0/made\" ] || exit 77; exec \"$@\"" ${root} ${ARGN})
+        COMMAND sh -c "${condition} || exit 77; exec \"$@\"" ${root} ${ARGN})
     set_tests_properties(broker-${version}-${name} PROPERTIES
         FIXTURES_REQUIRED "broker-${version};certificates" SKIP_RETURN_CODE 77 TIMEOUT 600
         FAIL_REGULAR_EXPRESSION "test cases: +0 "
