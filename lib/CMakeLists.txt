@@ -11,19 +11,25 @@ add_library(taskwire_client STATIC
     taskwire/connect_options.cpp
     taskwire/connection.cpp
     taskwire/consumer.cpp
+    taskwire/dial.cpp
     taskwire/failure.cpp
     taskwire/message.cpp
     taskwire/publisher.cpp
+    taskwire/trace_context.cpp
     taskwire/uri.cpp
     taskwire/detail/channel_core.cpp
     taskwire/detail/client_core.cpp
+    taskwire/detail/client_reporting.cpp
     taskwire/detail/client_restoring.cpp
     taskwire/detail/completion_queue.cpp
     taskwire/detail/connection_core.cpp
     taskwire/detail/connector.cpp
     taskwire/detail/consumer_core.cpp
     taskwire/detail/consumer_life.cpp
+    taskwire/detail/handler_pool.cpp
     taskwire/detail/publisher_core.cpp
+    taskwire/detail/records.cpp
+    taskwire/detail/rpc_core.cpp
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_routing.cpp

@@ -20,7 +20,15 @@ settle_result to_settle_result(std::error_code fault) {
     return fault == errc::unknown_delivery_tag ? settle_result::unknown : settle_result::stale;
 }
 
-got reply_of<spec::basic::get>::read(const proto::event::reply& reply) {
+owned<spec::queue::declare_ok>
+reply_of<spec::queue::declare>::read(const proto::event::reply& reply, kept_names& names) {
+    auto method = proto::decoded<spec::queue::declare_ok>(reply.arguments);
+    auto name = names.keep(method.queue);
+    method.queue = *name;
+    return {method, std::move(name)};
+}
+
+got reply_of<spec::basic::get>::read(const proto::event::reply& reply, kept_names&) {
     spec::basic::get_ok method;
     wire::reader in{reply.arguments};
     if (reply.message == nullptr || !wire::decode(in, method))

@@ -20,13 +20,21 @@ struct reply_of {
         owned<typename decltype([]<class First, class... Rest>(wire::method_list<First, Rest...>) {
             return std::type_identity<First>{};
         }(typename Method::replies{}))::type>;
-    static type read(const proto::event::reply& reply) { return type{reply.arguments}; }
+    static type read(const proto::event::reply& reply, kept_names&) {
+        return type{reply.arguments};
+    }
+};
+
+template <>
+struct reply_of<spec::queue::declare> {
+    using type = owned<spec::queue::declare_ok>;
+    static type read(const proto::event::reply& reply, kept_names& names);
 };
 
 template <>
 struct reply_of<spec::basic::get> {
     using type = got;
-    static type read(const proto::event::reply& reply);
+    static type read(const proto::event::reply& reply, kept_names&);
 };
 
 /// A request through any core that takes encoded methods. Completes with (error, reply).
@@ -41,9 +49,9 @@ auto request(const std::shared_ptr<Core>& core, const Method& method, Token&& to
         [encoded = proto::encode_method(method)](Core& self, operation_id operation,
                                                  auto done) mutable {
             self.request(std::move(encoded), operation,
-                         [done = std::move(done)](const failure& what,
-                                                  const proto::event::reply* answer) mutable {
-                             done(what, what ? result{} : reply_of<Method>::read(*answer));
+                         [done = std::move(done), &names = self.queue().records().names](
+                             const failure& what, const proto::event::reply* answer) mutable {
+                             done(what, what ? result{} : reply_of<Method>::read(*answer, names));
                          });
         });
 }
@@ -98,6 +106,8 @@ class channel {
 
     /// The channel's number and epoch.
     proto::channel_id id() const { return handle_.core()->id(); }
+    /// Why it has ended; nullopt while it has not.
+    std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }
     explicit operator bool() const { return static_cast<bool>(handle_); }
 

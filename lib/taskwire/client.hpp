@@ -52,6 +52,17 @@ class client : public detail::settling<client> {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }
 
+    /// The present name of a server-named queue, which gets another on each connection. `declared`
+    /// is the name that `request` has answered; any other comes back as it is. Completes with
+    /// (error, std::string); without a connection it fails at once.
+    template <class Token = asio::use_awaitable_t<>>
+    auto queue_name(std::string_view declared, Token&& token = {}) const {
+        return detail::initiate<std::string>(
+            handle_.core(), std::forward<Token>(token),
+            [name = std::string{declared}](detail::client_core& self, detail::operation_id,
+                                           auto done) { self.queue_name(name, std::move(done)); });
+    }
+
     /// Completes with (error, publisher), once there is a connection.
     asio::awaitable<publisher> open_publisher(const publisher_options& options = {}) const;
     template <class Token = asio::use_awaitable_t<>>
@@ -98,8 +109,21 @@ class client : public detail::settling<client> {
     template <class Token = asio::use_awaitable_t<>>
     auto wait_closed(Token&& token) const;
 
+    /// Completes with (counters), also after the end.
+    template <class Token = asio::use_awaitable_t<>>
+    auto read_counters(Token&& token = {}) const {
+        return detail::initiate_value<counters>(handle_.core(), std::forward<Token>(token),
+                                                [](detail::client_core& self, detail::operation_id,
+                                                   auto done) { done(self.read_counters()); });
+    }
+
+    /// Why it has ended; nullopt while it has not.
+    std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }
     explicit operator bool() const { return static_cast<bool>(handle_); }
+
+    /// For an `rpc_client`: the shared state.
+    const detail::handle<detail::client_core>& shared() const { return handle_; }
 
   private:
     friend class detail::settling<client>;

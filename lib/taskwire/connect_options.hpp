@@ -8,10 +8,13 @@
 #include <system_error>
 #include <vector>
 
+#include <taskwire/log.hpp>
 #include <taskwire/proto/options.hpp>
 #include <taskwire/tls_options.hpp>
 
 namespace taskwire {
+
+class dial_attempt;
 
 /// A host to try. Names are resolved anew at every attempt.
 struct endpoint {
@@ -53,6 +56,18 @@ class connect_options {
 
     /// Unknown query parameters of the URIs: worth a warning.
     std::vector<std::string> unknown_parameters;
+
+    /// Called on the connection's strand with each line of the log; there is none for a message
+    /// that goes well. Must not throw.
+    log_callback on_log;
+
+    /// Your own way to an endpoint, in place of resolving and connecting: see `dial.hpp`. Called on
+    /// the connection's strand for each attempt; it must not block.
+    std::function<void(const dial_attempt&)> dial;
+
+    /// The name in a reply to queue.declare outlives that reply: it is valid while a handle on the
+    /// connection or client lives, until so many other queues have been declared there.
+    std::size_t queue_names_kept = 1'024;
 };
 
 } // namespace taskwire

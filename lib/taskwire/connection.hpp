@@ -54,6 +54,17 @@ class connection {
     /// handle on the connection.
     table_view server_properties() const { return handle_.core()->server_properties(); }
 
+    /// Completes with (counters), also after the end.
+    template <class Token = asio::use_awaitable_t<>>
+    auto read_counters(Token&& token = {}) const {
+        return detail::initiate_value<counters>(handle_.core(), std::forward<Token>(token),
+                                                [](detail::connection_core& self,
+                                                   detail::operation_id,
+                                                   auto done) { done(self.read_counters()); });
+    }
+
+    /// Why it has ended; nullopt while it has not.
+    std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }
     explicit operator bool() const { return static_cast<bool>(handle_); }
 

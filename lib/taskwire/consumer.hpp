@@ -43,6 +43,26 @@ class consumer : public detail::settling<consumer> {
     template <class Token = asio::use_awaitable_t<>>
     auto next_within(duration longest, Token&& token = {}) const;
 
+    /// Calls `handler(const delivery&)`, a function or a coroutine, for each delivery. When it
+    /// returns, the delivery is acknowledged; when it throws, see `on_throw`. A std::string or a
+    /// `response` that it returns is sent to the delivery's `reply_to` first.
+    ///
+    /// It runs on the connection's strand and must not block, unless `asio::bind_executor` has
+    /// given it another executor. Completes with (error) when the consumer has ended, no handler
+    /// runs and the channel is closed; without an error after `drain`, `cancel` or `close`. To
+    /// cancel this operation is to drain.
+    template <std::invocable<const delivery&> Handler, class Token = asio::use_awaitable_t<>>
+    auto run(Handler&& handler, const run_options& options = {}, Token&& token = {}) const;
+    /// Ends `run`: takes no more deliveries, has those that have come handled, and closes.
+    /// Completes with (error): errc::drain_timed_out after `drain_timeout`. Without a `run` it is
+    /// `close`.
+    template <class Token = asio::use_awaitable_t<>>
+    auto drain(Token&& token = {}) const {
+        return detail::initiate<>(handle_.core(), std::forward<Token>(token),
+                                  [](detail::consumer_core& self, detail::operation_id operation,
+                                     auto done) { self.drain(operation, std::move(done)); });
+    }
+
     /// Like `ack`, but also settles all deliveries of the same channel that came before it.
     template <class Token = asio::use_awaitable_t<>>
     auto ack_up_to(delivery_id which, Token&& token = {}) const {
@@ -63,6 +83,19 @@ class consumer : public detail::settling<consumer> {
     template <class Token = asio::use_awaitable_t<>>
     auto resume(Token&& token = {}) const {
         return aim_for(proto::subscription::aim::consume, std::forward<Token>(token));
+    }
+
+    /// Replaces `prefetch_count`, also on later connections; unsettled deliveries of before do not
+    /// count against it. RabbitMQ fixes the prefetch when a consumer begins, so another one begins,
+    /// and then this one is cancelled. For a stream or an exclusive consumer it is `pause` and
+    /// `resume`. Completes with (error) when it holds; at once in a pause.
+    template <class Token = asio::use_awaitable_t<>>
+    auto set_prefetch(std::uint16_t count, Token&& token = {}) const {
+        return detail::initiate<>(
+            handle_.core(), std::forward<Token>(token),
+            [count](detail::consumer_core& self, detail::operation_id operation, auto done) {
+                self.set_prefetch(count, operation, std::move(done));
+            });
     }
 
     /// basic.cancel: ends deliveries; those that have come can still be taken and settled.
@@ -88,6 +121,8 @@ class consumer : public detail::settling<consumer> {
         return detail::request(handle_.core(), method, std::forward<Token>(token));
     }
 
+    /// Why it has ended; nullopt while it has not.
+    std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }
     explicit operator bool() const { return static_cast<bool>(handle_); }
 
@@ -151,6 +186,20 @@ auto consumer::next_within(duration longest, Token&& token) const {
         handle_.core(), std::forward<Token>(token),
         [longest](detail::consumer_core& self, detail::operation_id operation, auto done) {
             self.next_within(longest, operation, std::move(done));
+        });
+}
+
+template <std::invocable<const delivery&> Handler, class Token>
+auto consumer::run(Handler&& handler, const run_options& options, Token&& token) const {
+    static_assert(!detail::is_plain_awaitable<Token> || detail::survives_co_await<Handler>,
+                  "GCC 12 may destroy this handler twice: put it into a variable, and pass that");
+    return detail::initiate<>(
+        handle_.core(), std::forward<Token>(token),
+        [from = handle_, options,
+         erased = detail::any_handler{std::forward<Handler>(handler), get_executor()}](
+            detail::consumer_core&, detail::operation_id operation, auto done) mutable {
+            detail::run_handler(std::move(from), std::move(erased), options, operation,
+                                std::move(done));
         });
 }
 

@@ -29,4 +29,19 @@ std::exception_ptr detail::to_exception(const failure& what) {
     return what ? std::make_exception_ptr(error{what}) : nullptr;
 }
 
+failure detail::failure_with(std::error_code code, std::string text) {
+    return {code,
+            std::make_shared<const close_reason>(close_reason{code, std::move(text), false, {}})};
+}
+
+std::string detail::what_of(const std::exception_ptr& thrown) {
+    try {
+        std::rethrow_exception(thrown);
+    } catch (const std::exception& why) {
+        return why.what();
+    } catch (...) {
+        return "an exception that is no std::exception";
+    }
+}
+
 } // namespace taskwire

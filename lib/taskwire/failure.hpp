@@ -48,6 +48,10 @@ class error : public std::system_error {
 
 namespace detail {
 std::exception_ptr to_exception(const failure& what);
-}
+/// A failure with a text of ours.
+failure failure_with(std::error_code code, std::string text);
+/// The text of an exception of any type.
+std::string what_of(const std::exception_ptr& thrown);
+} // namespace detail
 
 } // namespace taskwire

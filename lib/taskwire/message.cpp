@@ -55,8 +55,7 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
 
 /// nullopt also when it is negative.
 std::optional<std::uint64_t> delivery::number(std::string_view header) const {
-    const auto headers = properties().headers;
-    const auto found = headers ? headers->find(header) : std::nullopt;
+    const auto found = headers().find(header);
     const auto value = found ? found->as_integer().value_or(-1) : -1;
     return value < 0 ? std::nullopt : std::optional{static_cast<std::uint64_t>(value)};
 }

@@ -12,6 +12,7 @@ namespace taskwire {
 /// A method together with the bytes that its views refer to.
 ///
 /// *Lifetimes*: copies share the bytes; views obtained through one live as long as any of them.
+/// The name in the reply to queue.declare lives longer: see `connect_options::queue_names_kept`.
 template <class Method>
 class owned {
   public:
@@ -22,6 +23,9 @@ class owned {
         wire::reader in{*bytes_, static_cast<std::size_t>(-1)};
         wire::decode(in, value_);
     }
+    /// The views of `value` refer to `bytes`.
+    owned(const Method& value, std::shared_ptr<const std::string> bytes)
+        : bytes_(std::move(bytes)), value_(value) {}
 
     const Method& operator*() const { return value_; }
     const Method* operator->() const { return &value_; }

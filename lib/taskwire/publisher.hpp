@@ -80,6 +80,8 @@ class publisher : public detail::settling<publisher> {
     template <class Token = asio::use_awaitable_t<>>
     auto close(Token&& token) const;
 
+    /// Why it has ended; nullopt while it has not.
+    std::optional<close_reason> reason() const { return handle_.core()->why_ended().get(); }
     const strand& get_executor() const { return handle_.core()->get_strand(); }
     explicit operator bool() const { return static_cast<bool>(handle_); }
 

@@ -10,5 +10,8 @@
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>
 #include <taskwire/consumer.hpp>
+#include <taskwire/dial.hpp>
 #include <taskwire/publisher.hpp>
+#include <taskwire/rpc_client.hpp>
+#include <taskwire/trace_context.hpp>
 #include <taskwire/uri.hpp>

@@ -111,6 +111,14 @@ const char* text_of(errc code) {
         return "the broker has cancelled the consumer";
     case errc::cancelled:
         return "it was cancelled on this side";
+    case errc::call_timed_out:
+        return "the call got no reply in time";
+    case errc::call_failed:
+        return "the server's handler has failed";
+    case errc::drain_timed_out:
+        return "handlers were not done within drain_timeout";
+    case errc::dial_failed:
+        return "the dial callback has failed";
     }
     return "unknown taskwire error";
 }

@@ -69,6 +69,10 @@ enum class errc {
     channel_closed,
     consumer_cancelled,
     cancelled,
+    call_timed_out,
+    call_failed,
+    drain_timed_out,
+    dial_failed,
 };
 
 /// Category of `errc`; messages are one clause without a full stop.

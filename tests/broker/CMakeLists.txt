@@ -16,17 +16,24 @@ if(TARGET taskwire_client)
     add_executable(broker_test
         broker.cpp
         consume_test.cpp
+        dial_test.cpp
         fault_test.cpp
+        handler_test.cpp
+        hooks_test.cpp
         late_ack_test.cpp
         login_test.cpp
         publish_test.cpp
         refusal_test.cpp
+        rpc_test.cpp
         tls_test.cpp
         topology_test.cpp
     )
     target_compile_definitions(broker_test PRIVATE TASKWIRE_BROKER_SH="${broker_sh}")
     target_link_libraries(broker_test PRIVATE taskwire_test_main taskwire_scripted_server)
-    foreach(suite IN ITEMS client consume login publish tls topology)
+    # GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
+    target_compile_options(broker_test PRIVATE
+        $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+    foreach(suite IN ITEMS client consume dial handler hooks login publish rpc tls topology)
         add_test(NAME broker.${suite} COMMAND broker_test --test-suite=${suite})
         set_tests_properties(broker.${suite} PROPERTIES
             FIXTURES_REQUIRED "broker;certificates"
@@ -49,6 +56,15 @@ if(TARGET taskwire_example_worker)
     set_tests_properties(broker.examples PROPERTIES
         FIXTURES_REQUIRED broker RESOURCE_LOCK task_queue
         ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker TIMEOUT 180)
+    # Unoptimised and in one source, the small examples cost as much to compile as one of them.
+    add_executable(small_examples small_examples.cpp)
+    target_link_libraries(small_examples PRIVATE taskwire::client taskwire_build)
+    target_compile_options(small_examples PRIVATE -O0)
+    set(small_examples_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/small_examples_test.py
+        $<TARGET_FILE:small_examples> ${PROJECT_SOURCE_DIR}/lib/examples ${broker_sh})
+    add_test(NAME broker.small-examples COMMAND ${small_examples_test})
+    set_tests_properties(broker.small-examples PROPERTIES FIXTURES_REQUIRED broker
+        ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker TIMEOUT 600)
 endif()
 
 # Stops and kills a broker of its own.

@@ -31,9 +31,12 @@ foreach(version debian IN ZIP_LISTS versions suites)
     set_tests_properties(broker-${version}-stop PROPERTIES
         FIXTURES_CLEANUP broker-${version} FIXTURES_REQUIRED "")
 
-    foreach(suite IN ITEMS client consume login publish topology)
+    foreach(suite IN ITEMS client consume handler login publish rpc topology)
         on_newer(${suite} $<TARGET_FILE:broker_test> --test-suite=${suite})
     endforeach()
+    if(TARGET small_examples)
+        on_newer(small-examples ${small_examples_test})
+    endif()
     on_newer(producer /usr/bin/python3 ${tests}/tools/producer_broker_test.py
         $<TARGET_FILE:taskwire-producer> ${broker_sh})
     foreach(part IN ITEMS broker delay ending failed limits policies retry rights topology)

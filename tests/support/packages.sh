@@ -31,6 +31,7 @@ packages_of() {
             libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 clang-tidy-19 \
             debootstrap faketime shellcheck flake8 lowdown man-db zsh fish lintian busybox-static \
             python3-kubernetes python3-yaml git
+        echo microsocks tinyproxy-bin socat
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;

@@ -89,6 +89,7 @@ class sized_callback {
 
     template <class Target>
     static constexpr callback_table<Args...> inplace_table{
+        // NOLINTNEXTLINE(performance-unnecessary-value-param): a target may take it
         [](void* self, Args... args) { as<Target>(self)(std::forward<Args>(args)...); },
         [](void* from, void* to) noexcept {
             ::new (to) Target(std::move(as<Target>(from)));

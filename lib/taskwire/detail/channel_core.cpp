@@ -2,6 +2,7 @@
 
 #include <taskwire/detail/consumer_core.hpp>
 #include <taskwire/detail/publisher_core.hpp>
+#include <taskwire/detail/rpc_core.hpp>
 #include <taskwire/detail/session.hpp>
 #include <taskwire/proto/find_consumer.hpp>
 
@@ -14,6 +15,13 @@ failure channel_core::closed_failure() const {
     if (reason_ && reason_->code)
         return {reason_->code, reason_};
     return {errc::channel_closed, reason_};
+}
+
+/// A closing channel takes nothing more: waiting messages may get another one.
+bool channel_core::is_writable(std::size_t unsent_bytes_max) const {
+    const auto& machine = session_->machine();
+    return flow_active_ && !machine.blocked() && machine.is_open(id_) &&
+           session_->ask_for_room(std::max<std::size_t>(unsent_bytes_max, 1)); // 0 would stop all
 }
 
 void channel_core::cancel(operation_id operation) {
@@ -63,6 +71,7 @@ void channel_core::release(std::shared_ptr<void> held) {
 
 void channel_core::abandon() {
     close_waiters_.abandon();
+    calls_ = nullptr;
     if (const auto publisher = std::exchange(publisher_, nullptr))
         publisher->abandon();
     for (const auto& [tag, consumer] : std::exchange(consumers_, {}))
@@ -91,6 +100,8 @@ void channel_core::on_delivery(const proto::event::delivery& delivery) {
 void channel_core::on_returned(const proto::event::returned& returned) {
     if (publisher_)
         publisher_->on_returned(returned);
+    if (calls_)
+        calls_->on_returned(returned);
 }
 
 void channel_core::on_settled(const proto::event::settled& settled) {
@@ -104,7 +115,7 @@ void channel_core::on_consumer_cancelled(std::string_view consumer_tag) {
         return;
     const auto consumer = found->second;
     consumers_.erase(found);
-    consumer->on_cancelled_by_broker();
+    consumer->on_cancelled_by_broker(consumer_tag);
 }
 
 void channel_core::on_flow(bool active) {
@@ -115,14 +126,22 @@ void channel_core::on_flow(bool active) {
 void channel_core::on_writable() {
     if (publisher_)
         publisher_->on_writable();
+    if (calls_)
+        calls_->on_writable();
 }
 
 void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {
     reason_ = std::move(reason);
+    why_ended_.set({{}, reason_});
+    if (reason_->code && !session_->has_ended())
+        log(queue_, log_level::warning, describe(*reason_),
+            "channel " + std::to_string(id_.number));
+    if (const auto calls = std::exchange(calls_, nullptr))
+        calls->on_closed();
     if (const auto publisher = std::exchange(publisher_, nullptr))
         publisher->on_closed();
-    for (const auto& [tag, consumer] : std::exchange(consumers_, {}))
-        consumer->on_closed();
+    if (const auto by_tag = std::exchange(consumers_, {}); !by_tag.empty())
+        by_tag.begin()->second->on_closed();
     close_waiters_.complete_all({});
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <taskwire/detail/completions.hpp>
+#include <taskwire/detail/final_reason.hpp>
 #include <taskwire/detail/outgoing.hpp>
 #include <taskwire/detail/waiters.hpp>
 #include <taskwire/settle_result.hpp>
@@ -27,10 +28,11 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     completion_queue& queue() const { return queue_; }
     proto::channel_id id() const { return id_; }
     session& owner() const { return *session_; }
-    /// The broker accepts publishes on this channel.
-    bool flow_active() const { return flow_active_; }
+    /// May a message go out now? If not, `on_writable` or `on_closed` will follow.
+    bool is_writable(std::size_t unsent_bytes_max) const;
     /// Why the channel closed; nullptr while it has not.
     const std::shared_ptr<const close_reason>& reason() const { return reason_; }
+    const final_reason& why_ended() const { return why_ended_; }
     /// What operations on the closed channel report.
     failure closed_failure() const;
 
@@ -50,6 +52,7 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     void abandon();
 
     void attach(std::shared_ptr<publisher_core> publisher) { publisher_ = std::move(publisher); }
+    void attach(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
     void attach(std::string consumer_tag, std::shared_ptr<consumer_core> consumer);
     void detach(std::string_view consumer_tag);
 
@@ -67,7 +70,10 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     completion_queue& queue_; ///< the session's
     proto::channel_id id_;
     std::shared_ptr<const close_reason> reason_;
+    final_reason why_ended_;
     std::shared_ptr<publisher_core> publisher_;
+    std::shared_ptr<rpc_core> calls_;
+    /// One consumer, which has several tags while its prefetch changes.
     std::map<std::string, std::shared_ptr<consumer_core>, std::less<>> consumers_;
     waiters<> close_waiters_;
     bool flow_active_ = true;

@@ -54,7 +54,9 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       options_(std::move(options)),
       secret_(options_.connect.protocol.credentials.password),
       recovery_(make_recovery(options_)),
-      timer_(queue_->get_strand()) {}
+      timer_(queue_->get_strand()) {
+    queue_->records().configure(options_.connect);
+}
 
 void client_core::start(operation_id operation, close_callback opened) {
     opened_.add(operation, std::move(opened));
@@ -161,6 +163,7 @@ void client_core::tell_recovered(bool was_open) {
     fatal_.clear();
     report.outage = std::chrono::duration_cast<std::chrono::milliseconds>(now() - lost_at_);
     report.endpoint = to_string(options_.connect.endpoints[endpoint_]);
+    ++queue_->records().counted.reconnects;
     tell(std::move(report));
 }
 
@@ -169,6 +172,9 @@ void client_core::on_action(const recovery_action::give_up& action) {
     const auto self = shared_from_this(); // a completion may drop the last handle
     state_ = state::ended;
     reason_ = std::make_shared<const close_reason>(action.reason);
+    why_ended_.set({{}, reason_});
+    if (reason_->code)
+        log(*queue_, log_level::error, "given up: " + describe(*reason_));
     timer_.cancel();
     const failure why{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
                       reason_};
@@ -205,14 +211,6 @@ failure client_core::not_connected() const {
     if (has_ended())
         return {errc::connection_closed, reason_};
     return last_fault_ ? last_fault_ : failure{errc::connection_lost};
-}
-
-/// Queued with the completions: deliveries of the lost connection may still be among them.
-void client_core::tell(any_client_event event) {
-    if (options_.on_event)
-        queue_->push([self = shared_from_this(), event = std::move(event)] {
-            self->options_.on_event(event);
-        });
 }
 
 // --- operations

@@ -34,6 +34,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
     const strand& get_strand() const { return queue_->get_strand(); }
     /// The queue for completions of this client and its publishers and consumers.
     completion_queue& queue() const { return *queue_; }
+    const final_reason& why_ended() const { return why_ended_; }
+    counters read_counters() const;
+    void queue_name(std::string_view declared, callback<const failure&, std::string> done) const;
 
     /// Connects; calls back once, when everything is ready or recovery has given up.
     void start(operation_id operation, close_callback opened);
@@ -104,7 +107,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
     bool has_ended() const { return state_ == state::ended; }
     bool is_connected() const;
     failure not_connected() const;
-    void tell(any_client_event event);
     template <class Members>
     void end_all(Members& members, const failure& why);
 
@@ -130,6 +132,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
     /// Who has to answer: the connection itself, or a queue, on any node.
     enum class asked { connection, queue };
     bool is_session_at_fault(const failure& what, asked whom);
+
+    // client_reporting.cpp
+    void tell(any_client_event event);
 
     // client_core.cpp: operations
     void with_channel(operation_id operation, channel_callback use);
@@ -171,6 +176,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     waiters<> opened_; ///< one, until the first connection is ready or recovery has given up
     state state_ = state::opening;
     std::shared_ptr<const close_reason> reason_; ///< once ended
+    final_reason why_ended_;
     waiters<> close_waiters_;
 };
 

@@ -1,5 +1,6 @@
 #include <taskwire/detail/completion_queue.hpp>
 
+#include <algorithm>
 #include <ctime>
 #include <typeinfo>
 
@@ -9,6 +10,12 @@ time_point coarse_now() {
     std::timespec now{};
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
     return time_point{std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec}};
+}
+
+time_point deadline_after(std::chrono::milliseconds time) {
+    const auto instant = now();
+    const auto most = std::chrono::floor<std::chrono::milliseconds>(never - instant);
+    return time >= most ? never : instant + std::max(time, std::chrono::milliseconds{0});
 }
 
 /// The type is compared first: Asio 1.22's `target` casts without looking.

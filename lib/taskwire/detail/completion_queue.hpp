@@ -7,6 +7,7 @@
 
 #include <taskwire/asio.hpp>
 #include <taskwire/detail/callback.hpp>
+#include <taskwire/detail/records.hpp>
 #include <taskwire/proto/ring.hpp>
 #include <taskwire/types.hpp>
 
@@ -18,6 +19,8 @@ time_point coarse_now();
 inline time_point now() {
     return std::chrono::steady_clock::now();
 }
+/// `never` if the clock does not reach so far.
+time_point deadline_after(std::chrono::milliseconds time);
 
 /// Is the executor the strand itself?
 bool is_same(const asio::any_io_executor& one, const strand& other);
@@ -39,6 +42,8 @@ class completion_queue : public std::enable_shared_from_this<completion_queue> {
 
     const strand& get_strand() const { return strand_; }
     bool on_strand() const { return strand_.running_in_this_thread(); }
+    /// They are here since the same cores share them, for as long.
+    detail::records& records() { return records_; }
 
     /// Queues a function, to be called soon.
     template <class Function>
@@ -89,6 +94,7 @@ class completion_queue : public std::enable_shared_from_this<completion_queue> {
     time_point began_{};                   ///< the present turn, or the last one
     bool held_ = false;
     bool posted_ = false;
+    detail::records records_;
 };
 
 } // namespace taskwire::detail

@@ -14,6 +14,7 @@ namespace taskwire::detail {
 class channel_core;
 class publisher_core;
 class consumer_core;
+class rpc_core;
 
 using close_callback = callback<const failure&>;
 /// A reply with its views; `nullptr` when the request failed.

@@ -6,7 +6,9 @@ namespace taskwire::detail {
 
 std::shared_ptr<connection_core> connection_core::make(const asio::any_io_executor& executor,
                                                        const connect_options& options) {
-    return std::make_shared<session>(completion_queue::on(executor), options);
+    const auto queue = completion_queue::on(executor);
+    queue->records().configure(options);
+    return std::make_shared<session>(queue, options);
 }
 
 session& connection_core::behind() {
@@ -15,6 +17,10 @@ session& connection_core::behind() {
 
 table_view connection_core::server_properties() const {
     return static_cast<const session&>(*this).machine().server_properties().view();
+}
+
+counters connection_core::read_counters() const {
+    return static_cast<const session&>(*this).read_counters();
 }
 
 void connection_core::start(operation_id operation, close_callback opened) {

@@ -4,6 +4,7 @@
 
 #include <taskwire/connect_options.hpp>
 #include <taskwire/detail/completions.hpp>
+#include <taskwire/detail/final_reason.hpp>
 #include <taskwire/detail/initiate.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 
@@ -25,6 +26,8 @@ class connection_core {
     const strand& get_strand() const { return queue_->get_strand(); }
     /// The queue for completions of this connection and of all on it.
     completion_queue& queue() const { return *queue_; }
+    const final_reason& why_ended() const { return why_ended_; }
+    counters read_counters() const;
     /// The broker's properties; they do not change once the connection is open.
     table_view server_properties() const;
 
@@ -48,6 +51,7 @@ class connection_core {
     session& behind();
 
     std::shared_ptr<completion_queue> queue_;
+    final_reason why_ended_;
 };
 
 } // namespace taskwire::detail

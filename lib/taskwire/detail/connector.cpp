@@ -9,9 +9,18 @@
 
 #include <asio/post.hpp>
 
+#include <taskwire/dial.hpp>
 #include <taskwire/error.hpp>
 
 namespace taskwire::detail {
+namespace {
+
+/// A program that this one starts would keep the connection open after our end.
+void keep_from_children(tcp_socket& socket) {
+    ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
+}
+
+} // namespace
 
 connector::connector(const strand& executor, endpoint where, const connect_options& options,
                      done_callback done)
@@ -19,12 +28,15 @@ connector::connector(const strand& executor, endpoint where, const connect_optio
       where_(std::move(where)),
       tls_options_(options.tls),
       timeout_(options.connect_timeout),
+      dial_(options.dial),
       done_(std::move(done)),
       resolver_(executor),
       timer_(executor),
       next_(executor) {}
 
 void connector::start(addresses known) {
+    if (dial_)
+        return dial();
     addresses_ = std::move(known);
     std::error_code is_name;
     const auto numeric = asio::ip::make_address(where_.host, is_name);
@@ -34,6 +46,50 @@ void connector::start(addresses known) {
         return resolve();
     stage_ = stage::connecting;
     connect_next();
+}
+
+/// Posted: the user's code never runs inside a transition.
+void connector::dial() {
+    stage_ = stage::dialling;
+    arm_timer();
+    asio::post(strand_, [self = shared_from_this()] {
+        if (!self->done_)
+            return;
+        self->dialling_ = std::make_shared<dial_state>(self->strand_, self->where_, self);
+        const dial_attempt attempt{self->dialling_};
+        try {
+            self->dial_(attempt);
+        } catch (...) {
+            attempt.failed(std::current_exception());
+        }
+    });
+}
+
+void connector::on_dialled(tcp_socket connected) {
+    keep_from_children(connected);
+    use(std::move(connected));
+}
+
+void connector::on_dialled(std::shared_ptr<own_stream> connected) {
+    if (where_.tls)
+        return on_dialled(diagnosis{errc::tls_options_refused,
+                                    "TLS needs a socket from dial; for a stream use amqp://"});
+    finish({}, stream{std::move(connected)});
+}
+
+void connector::on_dialled(const diagnosis& fault) {
+    const auto text = fault.text.empty() ? std::string{} : ": " + fault.text;
+    finish({fault.code, "cannot dial " + to_string(where_) + text}, stream{strand_});
+}
+
+void connector::stop_dialling() {
+    if (!dialling_)
+        return;
+    dialling_->waiting.reset();
+    asio::post(strand_, [state = std::move(dialling_)] {
+        if (!state->is_answered)
+            state->give_up.emit(asio::cancellation_type::terminal);
+    });
 }
 
 void connector::resolve() {
@@ -70,9 +126,8 @@ void connector::connect_next() {
             if (self->done_ && self->stage_ == stage::connecting)
                 self->on_connected(which, fault);
         });
-    // A program that this one starts would keep the connection open after our end.
     if (attempts_[which].is_open())
-        ::fcntl(attempts_[which].native_handle(), F_SETFD, FD_CLOEXEC);
+        keep_from_children(attempts_[which]);
     if (attempts_.size() == addresses_.size())
         return;
     next_.expires_after(stagger);
@@ -101,6 +156,10 @@ void connector::on_connected(std::size_t which, std::error_code fault) {
     addresses_ = std::move(untried);
     attempts_.clear();
     next_.cancel();
+    use(std::move(connected));
+}
+
+void connector::use(tcp_socket connected) {
     std::error_code ignored; // the connection also works with Nagle's delay
     connected.set_option(asio::ip::tcp::no_delay{true}, ignored);
     if (where_.tls)
@@ -168,6 +227,7 @@ void connector::cancel() {
 
 /// Cancels all pending operations of this attempt and closes its sockets.
 void connector::release() {
+    stop_dialling();
     timer_.cancel();
     next_.cancel();
     resolver_.cancel();

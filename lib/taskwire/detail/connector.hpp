@@ -1,11 +1,13 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <deque>
 #include <memory>
 #include <vector>
 
+#include <asio/cancellation_signal.hpp>
 #include <asio/ip/tcp.hpp>
 #include <asio/steady_timer.hpp>
 
@@ -16,8 +18,22 @@
 
 namespace taskwire::detail {
 
+class connector;
+
+/// What a connector shares with its `dial_attempt`.
+struct dial_state {
+    dial_state(const strand& home, endpoint to, std::weak_ptr<connector> by)
+        : executor(home), where(std::move(to)), waiting(std::move(by)) {}
+
+    strand executor;
+    endpoint where;
+    std::weak_ptr<connector> waiting; ///< empty once it has given up
+    asio::cancellation_signal give_up;
+    std::atomic<bool> is_answered{false};
+};
+
 /// One attempt at one endpoint: resolves its name, connects to one of its addresses, and secures
-/// the stream if asked to.
+/// the stream if asked to. `connect_options::dial` takes the place of the first two steps.
 ///
 /// Addresses are tried in the order in which they are given. One that does not answer holds up the
 /// next one for `stagger` only; the first that answers is taken (RFC 8305, section 5). Resolving,
@@ -44,12 +60,19 @@ class connector : public std::enable_shared_from_this<connector> {
     /// Ends the attempt; `done` is destroyed uncalled.
     void cancel();
 
-  private:
-    enum class stage { resolving, connecting, securing };
+    void on_dialled(tcp_socket connected);
+    void on_dialled(std::shared_ptr<own_stream> connected);
+    void on_dialled(const diagnosis& fault);
 
+  private:
+    enum class stage { dialling, resolving, connecting, securing };
+
+    void dial();
+    void stop_dialling();
     void resolve();
     void connect_next();
     void on_connected(std::size_t which, std::error_code fault);
+    void use(tcp_socket connected);
     void secure(tcp_socket connected);
     void arm_timer();
     void on_timeout();
@@ -61,6 +84,8 @@ class connector : public std::enable_shared_from_this<connector> {
     endpoint where_;
     tls_options tls_options_;
     std::chrono::milliseconds timeout_;
+    std::function<void(const dial_attempt&)> dial_;
+    std::shared_ptr<dial_state> dialling_;
     done_callback done_;
     stage stage_ = stage::resolving;
     asio::ip::tcp::resolver resolver_;

@@ -1,6 +1,8 @@
 #include <taskwire/detail/consumer_core.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/handler_pool.hpp>
+#include <taskwire/detail/rpc_core.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
@@ -91,6 +93,13 @@ void consumer_core::close(operation_id operation, close_callback done) {
     on->close(operation, std::move(done));
 }
 
+void consumer_core::drain(operation_id operation, close_callback done) {
+    if (const auto pool = pool_.lock())
+        pool->drain(operation, std::move(done));
+    else
+        close(operation, std::move(done));
+}
+
 void consumer_core::leave_keeper() {
     if (const auto by = std::exchange(keeper_, {}); by.on_ended)
         by.on_ended();
@@ -101,6 +110,8 @@ void consumer_core::release(std::shared_ptr<void> held) {
 }
 
 void consumer_core::cancel(operation_id operation) {
+    if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
+        return;
     if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) && channel_)
         channel_->cancel(operation);
 }
@@ -109,6 +120,8 @@ void consumer_core::abandon() {
     keeper_ = {};
     waiters_.abandon();
     aim_waiters_.abandon();
+    if (const auto calls = std::exchange(calls_, nullptr))
+        calls->abandon();
 }
 
 void consumer_core::on_delivery(const proto::event::delivery& arrived) {
@@ -120,6 +133,8 @@ void consumer_core::on_delivery(const proto::event::delivery& arrived) {
         return waiters_.complete_first({}, std::move(message));
     if (ended_)
         return; // the channel is closing
+    if (calls_)
+        return calls_->on_reply(std::move(message));
     const bool is_paced = what_.options.on_overflow == on_overflow::stop_reading;
     if (!is_paced && ready_.size() >= what_.options.delivery_count_max)
         return overflow("delivery_count_max (" + std::to_string(what_.options.delivery_count_max) +
@@ -175,6 +190,9 @@ void consumer_core::end(failure why) {
     leave_keeper();
     waiters_.complete_all(ended_);
     aim_waiters_.complete_all(ended_);
+    why_ended_.set(ended_);
+    if (const auto calls = std::exchange(calls_, nullptr))
+        calls->end(ended_);
 }
 
 asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {

@@ -9,8 +9,10 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/consumer_options.hpp>
+#include <taskwire/detail/any_handler.hpp>
 #include <taskwire/detail/completions.hpp>
 #include <taskwire/detail/connection_core.hpp>
+#include <taskwire/detail/handle.hpp>
 #include <taskwire/detail/waiters.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/proto/stream_position.hpp>
@@ -18,6 +20,8 @@
 #include <taskwire/settle_result.hpp>
 
 namespace taskwire::detail {
+
+class handler_pool;
 
 /// The queue and the options of a consumer, with their bytes.
 struct consumer_request {
@@ -51,6 +55,16 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     const std::string& consumer_tag() const { return consumer_tag_; }
     /// No delivery will come any more.
     bool has_ended() const { return static_cast<bool>(ended_); }
+    const failure& ended() const { return ended_; }
+    const final_reason& why_ended() const { return why_ended_; }
+    const consumer_options& options() const { return what_.options; }
+    /// The present or last one.
+    const std::shared_ptr<channel_core>& channel() const { return channel_; }
+
+    /// All deliveries go to these calls, which also learn of each new channel and of the end.
+    void take_replies_for(std::shared_ptr<rpc_core> calls) { calls_ = std::move(calls); }
+    void run_by(std::weak_ptr<handler_pool> pool) { pool_ = std::move(pool); }
+    bool is_run() const { return !pool_.expired(); }
 
     /// Starts, or starts again, on an open channel: qos, then consume.
     void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
@@ -91,6 +105,12 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void stop(operation_id operation, close_callback done);
     /// Pauses or resumes.
     void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
+    void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
+    /// Does the broker send so many deliveries without an acknowledgement?
+    bool prefetches(std::uint16_t count) const;
+    /// May a second basic.consume precede the basic.cancel of the first?
+    bool may_overlap() const;
+    void drain(operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
     /// The last handle is gone.
@@ -102,7 +122,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void abandon();
 
     void on_delivery(const proto::event::delivery& delivery);
-    void on_cancelled_by_broker();
+    void on_cancelled_by_broker(std::string_view tag);
     void on_closed();
 
   private:
@@ -112,6 +132,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     proto::subscription_rules rules() const;
     void consume(operation_id operation, close_callback done);
     void follow_aim();
+    void replace();
     bool outlives(proto::interruption why);
     void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
     std::string fresh_tag();
@@ -129,14 +150,19 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::shared_ptr<channel_core> channel_; ///< nullptr before the first one
     unsigned tags_asked_for_ = 0;           ///< on this channel
     std::string consumer_tag_;
+    std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
+    std::uint16_t prefetch_sent_ = 0; ///< on this channel
     bool has_begun_ = false;
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
     bool holds_input_up_ = false; ///< of its connection, until enough was taken
     waiters<delivery> waiters_;
-    waiters<> aim_waiters_; ///< of pause and resume
+    waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
     failure ended_;         ///< what `next` reports when nothing is left
+    final_reason why_ended_;
+    std::shared_ptr<rpc_core> calls_;
+    std::weak_ptr<handler_pool> pool_;
 };
 
 /// The next delivery; does not suspend when it has come already.
@@ -146,6 +172,10 @@ asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core);
 template <class Method>
 asio::awaitable<settle_result> settle(std::shared_ptr<consumer_core> core, proto::channel_id where,
                                       Method method);
+
+/// Starts a `handler_pool`.
+void run_handler(handle<consumer_core> from, any_handler handler, const run_options& options,
+                 operation_id operation, close_callback done);
 
 /// Opens a channel and consumes on it.
 void open_consumer(connection_core& on, consumer_request wanted, operation_id operation,

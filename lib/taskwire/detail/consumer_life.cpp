@@ -2,6 +2,7 @@
 #include <taskwire/detail/consumer_core.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/rpc_core.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
@@ -29,6 +30,7 @@ void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id op
     channel_ = std::move(channel);
     tags_asked_for_ = 0;
     life_.become(state::starting);
+    prefetch_sent_ = what_.options.prefetch_count;
     const spec::basic::qos qos{.prefetch_count = what_.options.prefetch_count};
     channel_->request(proto::encode_method(qos), operation,
                       [self = shared_from_this(), operation, done = std::move(done)](
@@ -50,6 +52,11 @@ void consumer_core::consume(operation_id operation, close_callback done) {
     life_.become(state::starting);
     if (!std::exchange(has_begun_, true) && keeper_.on_begun)
         keeper_.on_begun(what_.queue);
+    if (prefetch_sent_ != what_.options.prefetch_count) { // a refusal also fails what follows
+        prefetch_sent_ = what_.options.prefetch_count;
+        channel_->request(proto::encode_method(spec::basic::qos{.prefetch_count = prefetch_sent_}),
+                          0, [](const failure&, const proto::event::reply*) {});
+    }
     const auto tag = fresh_tag();
     const bool gets_channels = static_cast<bool>(keeper_.on_unbound);
     const auto arguments = position_.begin(what_.arguments, present_time(), gets_channels);
@@ -77,6 +84,8 @@ void consumer_core::consume(operation_id operation, close_callback done) {
                           self->consumer_tag_ = method.consumer_tag;
                           self->life_.become(state::consuming);
                           on->attach(self->consumer_tag_, self);
+                          if (self->calls_)
+                              self->calls_->bind(on);
                           self->follow_aim();
                           done({});
                       });
@@ -94,8 +103,10 @@ void consumer_core::stop(operation_id operation, close_callback done) {
         return done({});
     life_.want(aim::end);
     if (life_.is_at_rest() || life_.is(state::starting)) {
-        if (channel_)
+        if (channel_) {
             channel_->detach(consumer_tag_);
+            channel_->detach(replaced_tag_);
+        }
         end({errc::cancelled});
         return done({});
     }
@@ -120,16 +131,53 @@ void consumer_core::aim_for(aim next, operation_id operation, close_callback don
     follow_aim();
 }
 
+void consumer_core::set_prefetch(std::uint16_t count, operation_id operation, close_callback done) {
+    if (!what_.options.no_ack) // else the broker ignores it
+        what_.options.prefetch_count = count;
+    aim_for(life_.wants(aim::rest) ? aim::rest : aim::consume, operation, std::move(done));
+}
+
+bool consumer_core::prefetches(std::uint16_t count) const {
+    const consumer_options& how = what_.options;
+    return how.no_ack || how.prefetch_count == 0 || how.prefetch_count >= count;
+}
+
+/// Two consumers of a stream would both get every message.
+bool consumer_core::may_overlap() const {
+    return !what_.options.exclusive && !position_.is_likely(what_.arguments);
+}
+
+/// basic.qos holds only for consumers that begin after it. The new one begins first: an auto-delete
+/// queue would end with the old one.
+/// *Source*: RabbitMQ, rabbit_channel.erl, consumer_prefetch.
+void consumer_core::replace() {
+    replaced_tag_ = std::exchange(consumer_tag_, {});
+    channel_->attach(consumer_tag_, shared_from_this()); // in case the broker cancels the old one
+    consume(0, [](const failure&) {});
+    channel_->request(proto::encode_method(spec::basic::cancel{.consumer_tag = replaced_tag_}), 0,
+                      [self = shared_from_this()](const failure& what, const proto::event::reply*) {
+                          self->channel_->detach(std::exchange(self->replaced_tag_, {}));
+                          if (!what)
+                              self->follow_aim();
+                      });
+}
+
 /// A refusal closes the channel. At rest the consumer stays attached to that, to end with it.
 void consumer_core::follow_aim() {
     using step = proto::subscription::step;
     if (ended_ || life_.wants(aim::end))
         return;
-    if (life_.is_as_wanted())
+    if (!replaced_tag_.empty())
+        return;
+    const bool is_outdated = life_.is(state::consuming) && life_.wants(aim::consume) &&
+                             prefetch_sent_ != what_.options.prefetch_count;
+    if (is_outdated && may_overlap())
+        return replace();
+    if (life_.is_as_wanted() && !is_outdated)
         return aim_waiters_.complete_all({});
     if (life_.next() == step::consume && !channel_->reason())
         return consume(0, [](const failure&) {});
-    if (life_.next() != step::cancel)
+    if (life_.next() != step::cancel && !is_outdated)
         return;
     life_.become(state::cancelling);
     const spec::basic::cancel cancel{.consumer_tag = consumer_tag_};
@@ -142,7 +190,11 @@ void consumer_core::follow_aim() {
                       });
 }
 
-void consumer_core::on_cancelled_by_broker() {
+void consumer_core::on_cancelled_by_broker(std::string_view tag) {
+    if (tag != consumer_tag_) // it is being replaced
+        return;
+    log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
+        "queue " + what_.queue);
     drop_stale_deliveries();
     if (!outlives(proto::interruption::cancelled)) // ours and the broker's may have crossed
         return end({life_.wants(aim::end) ? errc::cancelled : errc::consumer_cancelled});
@@ -191,7 +243,8 @@ void consumer_core::on_closed() {
     const bool is_restored = keeper_.on_ended && channel_->owner().has_ended();
     const bool is_late = keeper_.on_ended && rules().outlives_late &&
                          proto::interruption_of(why) == proto::interruption::late;
-    const bool was_wrong = keeper_.on_ended && !is_late && was_no_stream(why);
+    // After a wrong call or a wrong offset the consumer needs only another channel.
+    const bool was_wrong = keeper_.on_ended && !is_late && (calls_ || was_no_stream(why));
     if (!is_restored && !is_late && !was_wrong) {
         if (!outlasts(why))
             end(channel_->closed_failure());

@@ -9,14 +9,15 @@
 #include <taskwire/detail/callback.hpp>
 #include <taskwire/detail/completion_queue.hpp>
 #include <taskwire/failure.hpp>
+#include <taskwire/with_reason.hpp>
 
 /// How public operations use completion tokens.
 ///
 /// With `use_awaitable` and `use_future` a failure is thrown as `taskwire::error`; any other token
-/// gets a `std::error_code` first. Completions run on the handler's executor, never inside the call
-/// that started them nor inside a state transition; a cancellation slot means "stop waiting, the
-/// broker may still do it". A call made on the connection's strand runs at once: no dispatch, no
-/// allocation, no atomic.
+/// gets a `std::error_code` first, and any token in `with_reason` a `failure`. Completions run on
+/// the handler's executor, never inside the call that started them nor inside a state transition; a
+/// cancellation slot means "stop waiting, the broker may still do it". A call made on the
+/// connection's strand runs at once: no dispatch, no allocation, no atomic.
 namespace taskwire::detail {
 
 /// Parameters of asynchronous operations must not be aggregates that own memory: GCC 12 destroys
@@ -40,6 +41,11 @@ template <class Allocator>
 inline constexpr bool is_throwing<asio::use_future_t<Allocator>> = true;
 
 template <class Token>
+inline constexpr bool is_with_reason = false;
+template <class Token>
+inline constexpr bool is_with_reason<with_reason_t<Token>> = true;
+
+template <class Token>
 using error_argument = std::conditional_t<is_throwing<std::remove_cvref_t<Token>>,
                                           std::exception_ptr, std::error_code>;
 
@@ -47,6 +53,8 @@ template <class Error>
 Error to_argument(const failure& what) {
     if constexpr (std::same_as<Error, std::exception_ptr>)
         return to_exception(what);
+    else if constexpr (std::same_as<Error, failure>)
+        return what;
     else
         return what.code;
 }
@@ -57,7 +65,7 @@ inline constexpr bool is_plain_awaitable =
 
 /// The token is a handler itself: an operation begins within its call.
 template <class Token, class Signature>
-concept plain_handler = requires {
+concept plain_handler = !is_with_reason<std::decay_t<Token>> && requires {
     typename asio::async_result<std::decay_t<Token>, Signature>::completion_handler_type;
     requires std::same_as<
         typename asio::async_result<std::decay_t<Token>, Signature>::completion_handler_type,
@@ -222,29 +230,39 @@ struct completing_with {
 template <class Poster>
 struct as_it_is : Poster {};
 
+template <class Error, class... Results, class Core, class Token, class Start>
+auto initiate_with(const std::shared_ptr<Core>& core, Token&& token, Start& start) {
+    return asio::async_initiate<Token, void(Error, Results...)>(
+        [](auto handler, const std::shared_ptr<Core>& self, auto&& run) {
+            launch<callback<const failure&, Results&&...>, completing_with<Error>::template first>(
+                std::move(handler), self, std::forward<decltype(run)>(run));
+        },
+        token, core, std::move(start));
+}
+
 /// Runs `start(core, operation, done)` on the core's strand, `done` taking (failure, Results...),
 /// and completes the token with (error, results…).
 template <class... Results, class Core, class Token, class Start>
 auto initiate(const std::shared_ptr<Core>& core, Token&& token, Start start) {
-    using error_type = error_argument<Token>;
-    return asio::async_initiate<Token, void(error_type, Results...)>(
-        [](auto handler, const std::shared_ptr<Core>& self, auto&& run) {
-            launch<callback<const failure&, Results&&...>,
-                   completing_with<error_type>::template first>(std::move(handler), self,
-                                                                std::forward<decltype(run)>(run));
-        },
-        token, core, std::move(start));
+    if constexpr (is_with_reason<std::decay_t<Token>>)
+        return initiate_with<failure, Results...>(core, std::forward<Token>(token).inner, start);
+    else
+        return initiate_with<error_argument<Token>, Results...>(core, std::forward<Token>(token),
+                                                                start);
 }
 
 /// Like `initiate` for operations whose failures are values: completes with (result) alone.
 template <class Result, class Core, class Token, class Start>
 auto initiate_value(const std::shared_ptr<Core>& core, Token&& token, Start start) {
-    return asio::async_initiate<Token, void(Result)>(
-        [](auto handler, const std::shared_ptr<Core>& self, auto&& run) {
-            launch<callback<Result>, as_it_is>(std::move(handler), self,
-                                               std::forward<decltype(run)>(run));
-        },
-        token, core, std::move(start));
+    if constexpr (is_with_reason<std::decay_t<Token>>)
+        return initiate_value<Result>(core, std::forward<Token>(token).inner, std::move(start));
+    else
+        return asio::async_initiate<Token, void(Result)>(
+            [](auto handler, const std::shared_ptr<Core>& self, auto&& run) {
+                launch<callback<Result>, as_it_is>(std::move(handler), self,
+                                                   std::forward<decltype(run)>(run));
+            },
+            token, core, std::move(start));
 }
 
 } // namespace taskwire::detail

@@ -15,6 +15,22 @@ publish_outcome refused(std::error_code why) {
     return publish_outcome{kind::refused, why, why.message()};
 }
 
+std::uint64_t& counter_of(kind what, counters& all) {
+    switch (what) {
+    case kind::confirmed:
+        break;
+    case kind::returned:
+        return all.returned;
+    case kind::nacked:
+        return all.nacked;
+    case kind::unknown:
+        return all.unknown;
+    case kind::refused:
+        return all.refused;
+    }
+    return all.confirmed;
+}
+
 } // namespace
 
 void publisher_core::bind(std::shared_ptr<channel_core> channel) {
@@ -25,13 +41,14 @@ void publisher_core::bind(std::shared_ptr<channel_core> channel) {
     arm_timer();
 }
 
-/// A closing channel takes nothing more: waiting messages may get another one.
 bool publisher_core::is_writable() const {
-    if (!channel_ || !channel_->flow_active())
-        return false;
-    auto& owner = channel_->owner();
-    return !owner.machine().blocked() && owner.machine().is_open(channel_->id()) &&
-           owner.ask_for_room(std::max<std::size_t>(unsent_bytes_max_, 1)); // 0 would stop all
+    return channel_ && channel_->is_writable(unsent_bytes_max_);
+}
+
+/// For a message that never enters the window.
+void publisher_core::refuse(outcome_callback& done, publish_outcome why) {
+    ++queue_->records().counted.refused;
+    done(std::move(why));
 }
 
 TASKWIRE_INLINE publisher_core::entry& publisher_core::enter(proto::ticket which,
@@ -52,7 +69,7 @@ TASKWIRE_INLINE void publisher_core::send_once(const proto::message_head& head, 
     const auto size = body.size();
     const auto sent = channel_->owner().publish(channel_->id(), head, body);
     if (sent.error)
-        return done(refused(sent.error));
+        return refuse(done, refused(sent.error));
     const auto which = window_.add_sent({size, is_immediate}, sent.sequence, coarse_now());
     enter(which, operation).done = std::move(done);
     if (!timer_armed_)
@@ -71,18 +88,18 @@ void publisher_core::publish(const spec::basic::publish& method,
 void publisher_core::publish(outgoing message, operation_id operation, outcome_callback done) {
     if (message.fault() != errc{}) {
         const std::error_code fault = message.fault();
-        return done(
-            publish_outcome{kind::refused, fault, fault.message() + ": " + message.fault_text()});
+        return refuse(done, publish_outcome{kind::refused, fault,
+                                            fault.message() + ": " + message.fault_text()});
     }
     if (ended_)
-        return done(publish_outcome{kind::refused, ended_.code, describe(ended_)});
+        return refuse(done, publish_outcome{kind::refused, ended_.code, describe(ended_)});
     const auto size = message.body().size();
     const bool leaves_at_once = admits(size);
     if (leaves_at_once && sends_once())
         return send_once(message.head(), message.is_immediate(), message.last_body(), operation,
                          std::move(done));
     if (!leaves_at_once && !window_.may_wait(size))
-        return done(refused(errc::window_full));
+        return refuse(done, refused(errc::window_full));
     const bool is_immediate = message.is_immediate();
     auto kept = std::make_unique<outgoing>(std::move(message));
     const auto which = window_.add({size, is_immediate}, coarse_now());
@@ -226,6 +243,7 @@ void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sen
 }
 
 TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outcome outcome) {
+    ++counter_of(outcome.what(), queue_->records().counted);
     auto& ended = entries_[which];
     if (ended.operation != 0)
         cancellable_.erase(std::exchange(ended.operation, 0));
@@ -283,6 +301,7 @@ void publisher_core::end(failure why) {
     if (ended_)
         return;
     ended_ = std::move(why);
+    why_ended_.set(ended_);
     timer_.cancel();
     again_.cancel();
     window_.end();

@@ -39,6 +39,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
 
     const strand& get_strand() const { return queue_->get_strand(); }
     completion_queue& queue() const { return *queue_; }
+    const final_reason& why_ended() const { return why_ended_; }
 
     /// Begins, or continues, on a channel that is in confirm mode.
     void bind(std::shared_ptr<channel_core> channel);
@@ -100,6 +101,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void tell_outcomes(std::error_code code = {}, std::string_view if_sent = {},
                        std::string_view if_not = {});
     void complete(proto::ticket which, publish_outcome outcome);
+    void refuse(outcome_callback& done, publish_outcome why);
     void wake();
     bool is_drained_to_close() const {
         return !close_waiters_.empty() && window_.awaited_count() == 0;
@@ -115,6 +117,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     keeper keeper_;
     std::shared_ptr<channel_core> channel_; ///< nullptr while there is none
     failure ended_;
+    final_reason why_ended_;
     asio::steady_timer timer_;
     bool timer_armed_ = false;
     asio::steady_timer again_; ///< until it asks for another channel

@@ -62,6 +62,7 @@ void session::on_read(std::error_code fault, std::size_t size) {
         return move_on_when_idle();
     if (is_finished())
         return;
+    counted().bytes_received += size;
     if (fault)
         machine_.on_lost(fault);
     else
@@ -137,6 +138,7 @@ void session::gather(std::span<const std::string_view> output) {
 }
 
 void session::note_sent(std::size_t size) {
+    counted().bytes_sent += size;
     machine_.sent(size, moved_at_ = now());
     if (has_awaited_room() && !pending_.turn)
         post_turn();
@@ -244,6 +246,7 @@ proto::publish_result session::publish(proto::channel_id where, const proto::mes
         return publish_large(where, head, body);
     const auto result = machine_.publish(where, head, body.bytes());
     write_early();
+    counted().published += result.error ? 0U : 1U;
     return result;
 }
 
@@ -254,7 +257,18 @@ proto::publish_result session::publish_large(proto::channel_id where,
     const auto result = body.is_given()
                             ? machine_.publish(where, head, body.take())
                             : machine_.publish(where, head, lent.emplace(machine_, body.bytes()));
+    counted().published += result.error ? 0U : 1U;
     write_early();
+    return result;
+}
+
+counters session::read_counters() const {
+    auto result = counted();
+    for (const auto& each : channels_)
+        if (each) {
+            result.in_flight += machine_.unconfirmed_count(each->id());
+            result.unacknowledged += machine_.unacknowledged_count(each->id());
+        }
     return result;
 }
 

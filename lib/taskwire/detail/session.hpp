@@ -69,6 +69,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     /// While anybody holds the input up, nothing is read, and the peer is not late.
     void hold_input_up(bool on);
 
+    counters read_counters() const;
     const proto::connection& machine() const { return machine_; }
     /// The socket is closed, and all waiting handlers were completed.
     bool is_finished() const { return state_ == state::finished; }
@@ -120,6 +121,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     // session.cpp: the three loops
     /// The pointer that handlers of its loops hold.
     std::shared_ptr<session> running() { return loops_.hold(*this); }
+    counters& counted() const { return queue().records().counted; }
     void abandon();
     void read();
     void on_read(std::error_code fault, std::size_t size);

@@ -14,6 +14,10 @@ void session::start(operation_id operation, close_callback opened) {
 
 /// The present endpoint, at these addresses if they are known.
 void session::try_host(std::vector<asio::ip::tcp::endpoint> addresses) {
+    const auto& name = options_.protocol.connection_name;
+    queue().records().who =
+        name + (name.empty() ? "" : " ") + to_string(options_.endpoints[endpoint_]);
+    log(queue(), log_level::debug, "connecting");
     const auto attempt = std::make_shared<connector>(
         get_strand(), options_.endpoints[endpoint_], options_,
         [self = running()](const diagnosis& fault, stream opened, connector::addresses untried) {
@@ -37,6 +41,8 @@ bool session::has_more_hosts() const {
 void session::try_next_host(const diagnosis& fault) {
     if (!has_more_hosts())
         return give_up_connecting(fault.code, fault.text);
+    if (fault)
+        log(queue(), log_level::error, describe(failure_with(fault.code, fault.text)));
     if (untried_.empty())
         ++endpoint_;
     try_host(std::exchange(untried_, {}));

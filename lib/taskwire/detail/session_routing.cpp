@@ -20,11 +20,13 @@ channel_core* session::find(proto::channel_id where) const {
 }
 
 void session::on_event(const proto::event::opened&) {
+    log(queue(), log_level::info, "connected");
     proto::wipe(options_.protocol.credentials.password);
     complete_later(opened_, {});
 }
 
 void session::on_event(const proto::event::reply& reply) {
+    counted().delivered += reply.message != nullptr ? 1U : 0U;
     const auto found = requests_.find(reply.request);
     if (found == requests_.end()) // its waiter was cancelled
         return hand_back_got(reply);
@@ -48,9 +50,7 @@ void session::on_event(const proto::event::failed& failed) {
     auto done = std::move(found->second.done);
     requests_.erase(found);
     if (!failed.text.empty())
-        return done({failed.code, std::make_shared<const close_reason>(close_reason{
-                                      failed.code, std::string{failed.text}, false, {}})},
-                    nullptr);
+        return done(failure_with(failed.code, std::string{failed.text}), nullptr);
     // The next event tells why the channel died, but the handler needs it now.
     const auto* core = find(failed.channel);
     failure what{failed.code, core != nullptr ? core->reason() : nullptr};
@@ -63,6 +63,7 @@ void session::on_event(const proto::event::failed& failed) {
 }
 
 void session::on_event(const proto::event::delivery& delivery) {
+    ++counted().delivered;
     if (auto* core = find(delivery.channel))
         core->on_delivery(delivery);
 }
@@ -88,10 +89,12 @@ void session::on_event(const proto::event::flow& flow) {
 }
 
 void session::on_event(const proto::event::blocked& blocked) {
+    log(queue(), log_level::warning, "blocked: " + std::string{blocked.reason});
     tell_blocked(true, blocked.reason);
 }
 
 void session::on_event(const proto::event::unblocked&) {
+    log(queue(), log_level::info, "unblocked");
     tell_blocked(false, {});
     tell_writable();
 }
@@ -132,8 +135,10 @@ void session::open_waiting_channels() {
 void session::on_event(const proto::event::closed& closed) {
     if (!reason_)
         reason_ = std::make_shared<const close_reason>(*closed.reason);
+    log(queue(), reason_->code ? log_level::error : log_level::info, describe(*reason_));
     if (moves_on(*reason_))
         return;
+    why_ended_.set({{}, reason_});
     const failure why{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
                       reason_};
     complete_later(opened_, why);

@@ -12,7 +12,7 @@
 
 namespace taskwire::detail {
 
-/// The byte stream under a connection: TCP, or TLS on it.
+/// The byte stream under a connection: a socket, TLS on it, or the user's own.
 class stream {
   public:
     /// A closed stream.
@@ -22,6 +22,7 @@ class stream {
         plain().non_blocking(true, ignored);
     }
     explicit stream(std::shared_ptr<tls_stream> secured) : transport_(std::move(secured)) {}
+    explicit stream(std::shared_ptr<own_stream> own) : transport_(std::move(own)) {}
 
     /// One read into all pieces in order, or, with TLS, into the first of them.
     template <class Handler>
@@ -30,6 +31,8 @@ class stream {
             return (*secured)->async_read_some(
                 {static_cast<char*>(pieces.front().data()), pieces.front().size()},
                 std::forward<Handler>(handler));
+        if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
+            return (*own)->read(pieces.front(), std::forward<Handler>(handler));
         if (pieces.size() == 1) // recv costs less than recvmsg
             return plain().async_read_some(pieces.front(), std::forward<Handler>(handler));
         plain().async_read_some(pieces, std::forward<Handler>(handler));
@@ -41,6 +44,8 @@ class stream {
     void async_write_some(std::span<const asio::const_buffer> pieces, Handler&& handler) {
         if (auto* secured = std::get_if<std::shared_ptr<tls_stream>>(&transport_))
             return (*secured)->async_write_some(pieces, std::forward<Handler>(handler));
+        if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
+            return (*own)->write(pieces, std::forward<Handler>(handler));
         plain().async_write_some(pieces, std::forward<Handler>(handler));
     }
 
@@ -58,6 +63,8 @@ class stream {
     void close() {
         if (auto* secured = std::get_if<std::shared_ptr<tls_stream>>(&transport_))
             (*secured)->close();
+        else if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
+            (*own)->close();
         else
             close(plain());
     }
@@ -71,7 +78,7 @@ class stream {
   private:
     tcp_socket& plain() { return std::get<tcp_socket>(transport_); }
 
-    std::variant<tcp_socket, std::shared_ptr<tls_stream>> transport_;
+    std::variant<tcp_socket, std::shared_ptr<tls_stream>, std::shared_ptr<own_stream>> transport_;
 };
 
 } // namespace taskwire::detail

@@ -10,12 +10,11 @@
 
 #include <taskwire/detail/callback.hpp>
 #include <taskwire/detail/diagnosis.hpp>
+#include <taskwire/detail/own_stream.hpp>
 #include <taskwire/detail/tcp_socket.hpp>
 #include <taskwire/tls_options.hpp>
 
 namespace taskwire::detail {
-
-using io_callback = callback<std::error_code, std::size_t>;
 
 /// A TLS client on a connected socket.
 ///

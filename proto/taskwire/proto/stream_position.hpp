@@ -21,6 +21,8 @@ class stream_position {
   public:
     /// False once it is known that the queue is no stream: then deliveries need not be told.
     bool is_possible() const { return is_possible_; }
+    /// Do the deliveries so far, or the consumer's arguments, say that it is one?
+    bool is_likely(table_view wanted) const { return next_ || wanted.find(argument); }
 
     /// Tags ascend, and so do the offsets of a stream.
     void delivered(std::uint64_t tag, std::optional<std::uint64_t> offset) {

@@ -236,6 +236,8 @@ void topology::drop_all(node_keys doomed) {
         if (found == nodes_.end())
             continue;
         auto& dropped = found->second;
+        if (const auto first = first_names_.extract(dropped.declared))
+            renamed_.erase(first.mapped());
         entries_.erase(std::exchange(dropped.declared, 0));
         dropped.auto_delete = dropped.server_named = false;
         const std::vector<place> its_bindings{dropped.bindings.begin(), dropped.bindings.end()};
@@ -277,6 +279,8 @@ void topology::rename(const std::string& old_name, const std::string& new_name) 
         return;
     moved.key() = key_of(kind::queue, new_name);
     entries_.at(moved.mapped().declared).name = new_name;
+    if (first_names_.emplace(moved.mapped().declared, old_name).second)
+        renamed_.emplace(old_name, moved.mapped().declared);
     for (const auto which : moved.mapped().bindings) {
         auto& each = entries_.at(which);
         auto ends = parse_binding(each);
@@ -288,6 +292,11 @@ void topology::rename(const std::string& old_name, const std::string& new_name) 
         each.arguments = encode(ends);
     }
     nodes_.insert(std::move(moved));
+}
+
+std::string topology::present_name(std::string_view first) const {
+    const auto found = renamed_.find(std::string{first});
+    return found == renamed_.end() ? std::string{first} : entries_.at(found->second).name;
 }
 
 } // namespace taskwire::proto

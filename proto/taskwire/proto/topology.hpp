@@ -96,6 +96,9 @@ class topology {
     std::size_t size() const { return entries_.size(); }
     /// What an empty queue name means on that channel; empty when nothing was declared there.
     std::string_view last_declared_queue(channel_id where) const;
+    /// The name of the server-named queue that was called `first` at first; any other name as it
+    /// is.
+    std::string present_name(std::string_view first) const;
 
   private:
     using place = std::uint64_t; ///< ascends in the order of recording; 0: none
@@ -160,6 +163,8 @@ class topology {
     std::unordered_map<std::string, node> nodes_;         ///< by kind and name
     std::unordered_map<std::string, place> bindings_;     ///< by what makes them the same
     std::unordered_map<std::uint64_t, std::string> last_; ///< queue last declared, by epoch
+    std::unordered_map<std::string, place> renamed_;      ///< queues, by their first name
+    std::unordered_map<place, std::string> first_names_;  ///< the same, the other way round
     place next_place_ = 1;
     place step_ = 0; ///< the one whose result is due; else the last one done
     bool step_due_ = false;

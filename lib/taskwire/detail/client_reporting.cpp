@@ -1,0 +1,53 @@
+// The part of client_core that tells a program what has happened.
+#include <taskwire/detail/client_core.hpp>
+
+#include <taskwire/detail/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+void log_refusals(completion_queue& to, log_level level, const std::string& verdict,
+                  const std::vector<client_event::recovered::failure>& refusals) {
+    for (const auto& each : refusals)
+        log(to, level, verdict + each.what + ": " + describe(each.why));
+}
+
+void log_event(completion_queue&, const client_event::lost&) {} // the session has logged it
+
+void log_event(completion_queue& to, const client_event::waiting& event) {
+    log(to, log_level::info, "next attempt in " + std::to_string(event.pause.count()) + " ms");
+}
+
+void log_event(completion_queue& to, const client_event::recovered& event) {
+    log(to, log_level::info, "restored after " + std::to_string(event.outage.count()) + " ms");
+    log_refusals(to, log_level::warning, "refused for now: ", event.refused_for_now);
+    log_refusals(to, log_level::error, "not restored: ", event.failures);
+}
+
+void log_event(completion_queue& to, const client_event::completed& event) {
+    log_refusals(to, log_level::error, "not restored: ", event.failures);
+}
+
+} // namespace
+
+/// Queued with the completions: deliveries of the lost connection may still be among them.
+void client_core::tell(any_client_event event) {
+    std::visit([this](const auto& each) { log_event(*queue_, each); }, event);
+    if (options_.on_event)
+        queue_->push([self = shared_from_this(), event = std::move(event)] {
+            self->options_.on_event(event);
+        });
+}
+
+counters client_core::read_counters() const {
+    return session_ ? session_->read_counters() : counters{};
+}
+
+void client_core::queue_name(std::string_view declared,
+                             callback<const failure&, std::string> done) const {
+    if (!is_connected() || !recovery_.is_established())
+        return done(not_connected(), {});
+    done({}, topology_.present_name(declared));
+}
+
+} // namespace taskwire::detail

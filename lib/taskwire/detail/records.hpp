@@ -1,0 +1,52 @@
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include <taskwire/connect_options.hpp>
+#include <taskwire/counters.hpp>
+#include <taskwire/log.hpp>
+
+namespace taskwire::detail {
+
+class completion_queue;
+
+/// The names of the queues that were declared last, so that a view of one outlives its reply.
+///
+/// A name stays until `count` others have come after it; twice as many are kept at most.
+class kept_names {
+  public:
+    void set_count(std::size_t count) { count_ = count; }
+    std::shared_ptr<const std::string> keep(std::string_view name);
+
+  private:
+    using generation = std::unordered_map<std::string_view, std::shared_ptr<const std::string>>;
+
+    std::size_t count_ = 0;
+    generation young_;
+    generation old_;
+};
+
+/// What outlasts the sessions of a client, and is written by all cores on them.
+///
+/// *Thread safety*: only on the strand.
+struct records {
+    void configure(const connect_options& options) {
+        names.set_count(options.queue_names_kept);
+        on_log = options.on_log;
+    }
+
+    counters counted; ///< but for those "at present", which the session knows
+    kept_names names;
+    log_callback on_log;
+    std::string who; ///< the present connection, for the log
+};
+
+/// Queues a line for `on_log`, if there is one. `part` of the connection: "channel 3".
+void log(completion_queue& queue, log_level level, std::string_view what,
+         std::string_view part = {});
+
+} // namespace taskwire::detail

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <taskwire/table.hpp>
+
+namespace taskwire {
+
+/// What becomes of a delivery whose handler has thrown.
+enum class on_throw {
+    /// It goes back after `requeue_pause`. That counts against a quorum queue's delivery limit.
+    requeue,
+    /// It goes to the queue's dead-letter exchange; without one it is dropped. If the handler is
+    /// one
+    /// that replies, the caller gets errc::call_failed with the exception's text.
+    reject,
+    dead_letter = reject, ///< AMQP has one method for both
+};
+
+/// The options of `consumer::run`.
+struct run_options {
+    /// Handlers at a time. A lower prefetch is raised to it; for a stream or an exclusive consumer
+    /// it is an error.
+    std::uint16_t concurrency = 1;
+    taskwire::on_throw on_throw = taskwire::on_throw::requeue;
+    /// Keeps a delivery that always fails from going round at full speed. It takes a handler's
+    /// place meanwhile.
+    std::chrono::milliseconds requeue_pause{1'000};
+    /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
+    std::chrono::milliseconds drain_timeout{30'000};
+};
+
+/// What a handler returns to answer a request. A string will do for a body alone.
+class response {
+  public:
+    response() = default;
+    explicit response(std::string bytes) : body(std::move(bytes)) {}
+
+    std::string body;
+    std::string content_type; ///< empty: none
+    table headers;
+};
+
+/// The header of a reply that says why there is no result.
+inline constexpr std::string_view call_error_header = "taskwire-error";
+
+} // namespace taskwire

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""The small example programs against a real broker, with pika and real proxies at the other end.
+
+Usage: small_examples_test.py PROGRAM EXAMPLES_FOLDER BROKER_SH   (TASKWIRE_BROKER_DIR: the broker's)
+"""
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+import pika
+
+PROGRAM, EXAMPLES, BROKER_SH = (pathlib.Path(each).resolve() for each in sys.argv[1:4])
+PATIENCE_S = 240
+
+
+def broker(*command):
+    return subprocess.check_output([BROKER_SH, *command], text=True, timeout=PATIENCE_S).strip()
+
+
+URL = broker("url", os.environ["TASKWIRE_BROKER_DIR"])
+
+
+def wait_until(holds):
+    deadline = time.monotonic() + PATIENCE_S
+    while not holds():
+        if time.monotonic() > deadline:
+            raise TimeoutError
+        time.sleep(0.02)
+
+
+def listens(family, address):
+    with socket.socket(family) as probe:
+        return probe.connect_ex(address) == 0
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def output(self, name, *arguments, url=URL, status=0):
+        ended = subprocess.run([PROGRAM, name, url, *arguments], capture_output=True, text=True,
+                               timeout=PATIENCE_S)
+        self.assertEqual(ended.returncode, status, ended)
+        return ended.stdout
+
+    def start(self, *command):
+        process = self.enterContext(subprocess.Popen(
+            ["timeout", "--foreground", str(PATIENCE_S), *command], cwd=self.folder, text=True,
+            stdout=subprocess.PIPE))
+        self.addCleanup(process.terminate)
+        return process
+
+
+class Programs(Case):
+    def fill(self, queue, bodies, **arguments):
+        channel = self.enterContext(pika.BlockingConnection(pika.URLParameters(URL))).channel()
+        channel.confirm_delivery()
+        channel.queue_declare(queue, durable=True, arguments=arguments)
+        self.addCleanup(channel.queue_delete, queue)
+        for body in bodies:
+            channel.basic_publish("", queue, body)
+        return channel
+
+    def test_they_are_small(self):
+        for name in "back_pressure callbacks dead_letters futures rpc service stream topics".split():
+            self.assertLessEqual((EXAMPLES / f"{name}.cpp").read_text().count("\n"), 40, name)
+
+    def test_back_pressure(self):
+        self.assertEqual(self.output("back_pressure"), "110000 of 110000 confirmed\n")
+
+    def test_callbacks(self):
+        self.assertEqual(self.output("callbacks", "counted", status=1),
+                         "NOT_FOUND - no queue 'counted' in vhost '/'\n")
+        self.fill("counted", "abc")
+        self.assertEqual(self.output("callbacks", "counted"), "3 messages\n")
+
+    def test_dead_letters(self):
+        history = self.output("dead_letters")
+        self.assertIn("reason: rejected\n", history)
+        self.assertIn("queue: amq.gen-", history)
+
+    def test_futures(self):
+        self.assertEqual(self.output("futures"), "25 confirmed\n" * 4)
+
+    def test_rpc(self):
+        self.assertRegex(self.output("rpc"), "^144\nthe server's handler has failed: stoi")
+
+    def test_service(self):
+        orders = [str(number) for number in range(20)]
+        channel = self.fill("orders", orders)
+        service = self.start(PROGRAM, "service", URL)
+        lines = [service.stdout.readline() for _ in range(4)]
+        service.terminate()
+        lines += service.stdout.readlines()
+        self.assertEqual(service.wait(), 0)
+        begun, done = ([line.split()[1] for line in lines if line.startswith(word)]
+                       for word in ("begun", "done"))
+        self.assertCountEqual(begun, done)
+        left = iter(lambda: channel.basic_get("orders", auto_ack=True)[2], None)
+        self.assertCountEqual(done + [body.decode() for body in left], orders)
+
+    def test_stream(self):
+        channel = self.fill("events", "ab", **{"x-queue-type": "stream"})
+        first = self.start(PROGRAM, "stream", URL)
+        self.assertEqual(first.stdout.read(4), "a\nb\n")
+        offset = self.folder / "events.offset"
+        wait_until(lambda: offset.exists() and offset.read_text() == "2")
+        first.terminate()
+        first.wait()
+        channel.basic_publish("", "events", "c")
+        self.assertEqual(self.start(PROGRAM, "stream", URL).stdout.readline(), "c\n")
+
+    def test_topics(self):
+        self.assertEqual(self.output("topics"), "net.error: news\ndisk.sda.info: news\n")
+
+
+class Dialling(Case):
+    def setUp(self):
+        super().setUp()
+        closed = self.enterContext(socket.socket())  # it has a port, and does not listen
+        closed.bind(("127.0.0.1", 0))
+        self.nowhere = f"amqp://127.0.0.1:{closed.getsockname()[1]}"
+        self.port = broker("free-port")
+
+    def check_proxy(self, name):
+        wait_until(lambda: listens(socket.AF_INET, ("127.0.0.1", int(self.port))))
+        self.assertEqual(self.output(name, "127.0.0.1", self.port), "logged in\n")
+        self.assertIn("the proxy refuses",
+                      self.output(name, "127.0.0.1", self.port, url=self.nowhere, status=1))
+
+    def test_unix(self):
+        path = str(self.folder / "socket")
+        self.assertIn("No such file", self.output("dial_unix", path, status=1))
+        self.start("socat", f"UNIX-LISTEN:{path},fork", f"TCP:127.0.0.1:{pika.URLParameters(URL).port}")
+        wait_until(lambda: listens(socket.AF_UNIX, path))
+        self.assertEqual(self.output("dial_unix", path, url=self.nowhere), "logged in\n")
+
+    def test_socks5(self):
+        self.start("microsocks", "-i", "127.0.0.1", "-p", self.port)
+        self.check_proxy("dial_socks5")
+
+    def test_http(self):
+        (self.folder / "conf").write_text(f"Listen 127.0.0.1\nPort {self.port}\nTimeout 60\n")
+        self.start("tinyproxy", "-d", "-c", "conf")
+        self.check_proxy("dial_http")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
