@@ -219,14 +219,16 @@ TEST_SUITE("consumer") {
             {.no_ack = true, .delivery_count_max = 100, .on_overflow = on_overflow::stop_reading}};
         constexpr std::uint64_t count = 1'000; // 64 MiB: more than the sockets' buffers hold
         const std::string body(65'536, 'x');
+        with.far.let_writes_wait(3 * patience); // a write goes on only when megabytes were taken
         auto sending = std::async(std::launch::async, [&] {
             for (std::uint64_t tag = 1; tag <= count; ++tag)
                 with.deliver(tag, body);
         });
         CHECK(take(with.from.next(use_future)).delivery_tag() == 1);
-        CHECK(sending.wait_for(1s) == std::future_status::timeout);
+        // Longer than all deadlines of the connection, which then waits for nothing.
+        CHECK(sending.wait_for(3s) == std::future_status::timeout);
         for (std::uint64_t tag = 2; tag <= count; ++tag)
-            CHECK(take(with.from.next(use_future)).delivery_tag() == tag);
+            REQUIRE(take(with.from.next(use_future)).delivery_tag() == tag);
         take(std::move(sending));
         with.expect_nothing_else();
     }

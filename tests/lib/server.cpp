@@ -144,7 +144,11 @@ bool peer::read_more() {
 }
 
 peer::peer(int socket) : socket_(socket) {
-    const timeval patience{patience_ms / 1'000, 0};
+    let_writes_wait(std::chrono::seconds{patience_ms / 1'000});
+}
+
+void peer::let_writes_wait(std::chrono::seconds longest) {
+    const timeval patience{longest.count(), 0};
     check(::setsockopt(socket_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience));
 }
 

@@ -101,6 +101,8 @@ class peer {
                       const spec::basic::properties& properties, std::string_view body);
     /// False when the client has closed the socket; the test's next expectation fails then, too.
     bool send_bytes(std::string_view bytes);
+    /// For a client that is meant to hold up the server's writes.
+    void let_writes_wait(std::chrono::seconds longest);
     /// Sends the same bytes again and again, and reads nothing, until the client closes the socket.
     /// Returns the number of bytes sent.
     std::size_t flood(std::string_view bytes);

@@ -168,9 +168,11 @@ void session::on_written(std::error_code fault, std::size_t size) {
         flush();
 }
 
-/// Keeps a timer that will fire too early: it then finds the later deadline.
+/// Keeps a timer that will fire too early: it then finds the later deadline. While nothing is read
+/// the timer may be the last of the loops, and waits even without a deadline.
 void session::arm_timer() {
-    const auto deadline = machine_.deadline();
+    const auto latest = input_holders_ != 0 ? never - duration{1} : never;
+    const auto deadline = std::min(machine_.deadline(), latest);
     if (deadline == never || armed_for_ <= deadline)
         return;
     armed_for_ = deadline;
