@@ -25,6 +25,8 @@
 ///     consume-await        a coroutine per channel: co_await next(), co_await ack()
 ///     roundtrip            one message at a time, to itself: a callback, which sends the next one
 ///     roundtrip-await      the same in a coroutine: co_await next()
+///     call                 an rpc_client's request to consumer::run, and the reply
+///     call-bare            the same without acknowledgement and expiration
 namespace taskwire::bench {
 
 void give_up(const char* what) {
@@ -150,6 +152,8 @@ awaitable<void> work(const strand& executor, run& all) {
         co_await consume(on, all);
     else if (what.mode.starts_with("roundtrip"))
         co_await roundtrip(on, all);
+    else if (what.mode.starts_with("call"))
+        co_await call(on, options, all);
     else if (what.mode == "publish-unconfirmed")
         co_await publish_unconfirmed(on, all);
     else if (what.mode.starts_with("publish"))

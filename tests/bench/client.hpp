@@ -78,5 +78,6 @@ inline constexpr spec::basic::properties persistent{.delivery_mode = std::uint8_
 
 asio::awaitable<void> publish_unconfirmed(connection on, run& all);
 asio::awaitable<void> roundtrip(connection on, run& all);
+asio::awaitable<void> call(connection on, const connect_options& server, run& all);
 
 } // namespace taskwire::bench

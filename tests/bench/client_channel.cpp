@@ -2,6 +2,7 @@
 #include <asio/detached.hpp>
 
 #include <taskwire/consumer.hpp>
+#include <taskwire/rpc_client.hpp>
 
 #include "client.hpp"
 
@@ -104,6 +105,27 @@ awaitable<void> roundtrip(connection on, run& all) {
         }
     }
     all.report_roundtrips(one.times);
+}
+
+/// One call at a time to a server on another connection, which echoes. It needs a
+/// real broker.
+asio::awaitable<void> call(connection on, const connect_options& server, run& all) {
+    const bool is_bare = all.what().mode == "call-bare";
+    const auto other = co_await connection::connect(on.get_executor(), server);
+    const auto requests =
+        co_await consumer::open(other, "q", {.prefetch_count = 16, .no_ack = is_bare});
+    requests.run([](const delivery& request) { return std::string{request.body()}; }, {},
+                 [](std::error_code) {});
+    const auto calls = co_await rpc_client::open(on, {.requests_expire = !is_bare});
+    std::vector<double> times(all.what().count);
+    all.begin();
+    for (auto& time : times) {
+        const auto sent = measure_clock();
+        co_await calls.call(method, {}, all.body());
+        time = measure_clock() - sent;
+    }
+    all.report_roundtrips(times);
+    co_await other.close();
 }
 
 } // namespace taskwire::bench

@@ -239,6 +239,49 @@ void roundtrip(wire_end& with, const workload& what) {
     measure_report_roundtrips("floor roundtrip", since, times.data(), times.size(), -1);
 }
 
+/// The frames of an rpc_client's call and of its server's reply, on two connections.
+void call(wire_end& caller, const workload& what) {
+    const bool is_bare = what.mode == "call-bare";
+    const std::string body(what.body, 'x');
+    const std::string_view direct = "amq.rabbitmq.reply-to";
+    b::properties asked{.correlation_id = "1", .reply_to = direct};
+    if (!is_bare)
+        asked.expiration = "30000";
+    const auto request =
+        test::message(1, b::publish{.routing_key = "q", .mandatory = true}, body, asked, piece_max);
+    wire_end server{what.port};
+    server.open(1);
+    server.ask(test::method(1, b::qos{.prefetch_count = 16}));
+    server.ask(test::method(1, b::consume{.queue = "q", .no_ack = is_bare}));
+    caller.ask(test::method(1, b::consume{.queue = direct, .no_ack = true}));
+    std::string reply;
+    const auto receive = [&](wire_end& from) {
+        for (std::size_t bodies = 0; bodies < what.body;)
+            from.read([&](unsigned type, std::uint16_t, std::string_view payload) {
+                bodies += type == spec::frame_body ? payload.size() : 0;
+                if (type != spec::frame_header || !reply.empty())
+                    return;
+                const auto address = payload.substr(payload.find(direct));
+                const auto size = static_cast<unsigned char>(payload[payload.find(direct) - 1]);
+                reply = test::message(1, b::publish{.routing_key = address.substr(0, size)}, body,
+                                      {.correlation_id = "1"}, piece_max);
+            });
+    };
+    std::vector<double> times(what.count);
+    std::uint64_t tag = 0;
+    const auto since = measure_now();
+    for (auto& time : times) {
+        const auto sent = measure_clock();
+        caller.write(request);
+        receive(server);
+        server.write(is_bare ? reply : reply + test::method(1, b::ack{++tag}));
+        receive(caller);
+        time = measure_clock() - sent;
+    }
+    measure_report_roundtrips("floor call", since, times.data(), times.size(), -1);
+    server.close();
+}
+
 } // namespace
 
 int main(int count, char** words) {
@@ -253,6 +296,8 @@ int main(int count, char** words) {
         consume(with, what);
     else if (what.mode == "roundtrip")
         roundtrip(with, what);
+    else if (what.mode.starts_with("call"))
+        call(with, what);
     else
         return std::fprintf(stderr, "floor: no mode %s\n", words[1]), 2;
     with.close();
