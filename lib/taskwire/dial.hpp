@@ -52,8 +52,8 @@ class dial_attempt {
     }
     /// The same for a stream that cannot be moved.
     template <class Stream>
-    void connected(std::shared_ptr<Stream> stream) const {
-        adopt(std::make_shared<detail::own_stream>(std::move(stream), get_executor()));
+    void connected(const std::shared_ptr<Stream>& stream) const {
+        adopt(std::make_shared<detail::own_stream>(stream, get_executor()));
     }
 
     /// The next endpoint is tried, and a client tries again later.

@@ -98,20 +98,20 @@ TEST_SUITE("handler") {
         const auto from = with.consume(with.queue);
         SUBCASE("requeued after the pause") {
             const auto began = detail::now();
-            auto running = from.run(fails_once, {.requeue_pause = 100ms}, use_future);
+            from.run(fails_once, {.requeue_pause = 100ms}, use_future);
             CHECK(seen.next() == "first");
             CHECK(seen.next() == "again");
             CHECK(detail::now() - began >= 100ms);
         }
         SUBCASE("a drain ends the pause") {
-            auto running = from.run(fails_once, {.requeue_pause = 1h}, use_future);
+            from.run(fails_once, {.requeue_pause = 1h}, use_future);
             seen.next();
             take(from.drain(use_future));
             const auto again = with.consume(with.queue);
             CHECK(take(again.next(use_future)).redelivered());
         }
         SUBCASE("dead-lettered") {
-            auto running = from.run(fails_once, {.on_throw = on_throw::dead_letter}, use_future);
+            from.run(fails_once, {.on_throw = on_throw::dead_letter}, use_future);
             const auto letters = dead.consume(dead.queue);
             CHECK(take(letters.next(use_future)).body() == "0");
         }
@@ -153,13 +153,14 @@ TEST_SUITE("handler") {
             text_of_failure(from.run(idle, {.concurrency = 0}, use_future)).ends_with("1 or more"));
         CHECK(text_of_failure(from.run(idle, {.concurrency = 2}, use_future))
                   .ends_with("raise that"));
-        auto running = from.run(idle, {}, use_future);
         SUBCASE("the queue is deleted") {
+            auto running = from.run(idle, {}, use_future);
             take(with.open_publisher().request(spec::queue::delete_{.queue = with.queue},
                                                use_future));
             CHECK(failure_of(std::move(running)).code() == errc::consumer_cancelled);
         }
         SUBCASE("the connection is closed") {
+            auto running = from.run(idle, {}, use_future);
             take(with.near.close(use_future));
             CHECK_NOTHROW(take(std::move(running)));
         }

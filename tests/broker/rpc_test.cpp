@@ -49,8 +49,7 @@ TEST_SUITE("rpc") {
     TEST_CASE("run replies with what its handler returns or throws") {
         serving with;
         with.fill(1); // without reply_to
-        auto running =
-            with.consume(with.queue).run(exclaim, {.on_throw = on_throw::reject}, use_future);
+        with.consume(with.queue).run(exclaim, {.on_throw = on_throw::reject}, use_future);
         const auto calls = take(rpc_client::open(with.near, {.unsent_bytes_max = 1}, use_future));
         const std::string large(1'000'000, 'x');
         auto first = call_queue(calls, with.queue, large);
@@ -65,7 +64,7 @@ TEST_SUITE("rpc") {
     TEST_CASE("a call without a reply ends with a reason") {
         asio::cancellation_signal stop;
         std::promise<std::error_code> cancelled;
-        serving with;
+        const serving with;
         const auto calls = take(rpc_client::open(with.near, {.call_count_max = 2}, use_future));
         auto patient = call_queue(calls, with.queue);
         CHECK(failure_of(call_queue(calls, "no such queue")).code() == reply_code::no_route);
@@ -93,7 +92,7 @@ TEST_SUITE("rpc") {
         const auto lost = with.consume(with.queue);
         take(lost.next(use_future));
         take(lost.close(use_future));
-        auto running = with.consume(with.queue).run(exclaim, {}, use_future);
+        with.consume(with.queue).run(exclaim, {}, use_future);
         CHECK(take(std::move(pending)).body() == "a!");
     }
 
@@ -101,18 +100,19 @@ TEST_SUITE("rpc") {
         serving server;
         restored with{shared_broker()};
         const auto calls = take(rpc_client::open(with.near, {}, use_future));
-        auto pending = call_queue(calls, server.queue, "a");
         SUBCASE("after a refusal") {
+            auto pending = call_queue(calls, server.queue, "a");
             auto wrong = calls.call({.exchange = "no such exchange"}, {}, "", use_future);
             CHECK(failure_of(std::move(wrong)).code() == reply_code::not_found);
             CHECK(failure_of(std::move(pending)).code() == reply_code::not_found);
         }
         SUBCASE("after a loss") {
+            auto pending = call_queue(calls, server.queue, "a");
             with.lose();
             CHECK(failure_of(std::move(pending)).code() == reply_code::not_implemented);
         }
         auto next = call_queue(calls, server.queue, "b");
-        auto running = server.consume(server.queue).run(exclaim, {}, use_future);
+        server.consume(server.queue).run(exclaim, {}, use_future);
         CHECK(take(std::move(next)).body() == "b!");
     }
 
@@ -160,7 +160,7 @@ TEST_SUITE("fault") {
         call_from(0);
         for (std::size_t i = 0; i < count; ++i)
             take(from.next(use_future));
-        auto running = from.run(exclaim, {}, use_future);
+        from.run(exclaim, {}, use_future);
         node.kill();
         const auto why = caller.seen.lost().why.code.message();
         for (std::size_t i = 0; i < count; ++i)
