@@ -30,8 +30,8 @@ if(TARGET taskwire_client)
     )
     target_compile_definitions(broker_test PRIVATE TASKWIRE_BROKER_SH="${broker_sh}")
     target_link_libraries(broker_test PRIVATE taskwire_test_main taskwire_scripted_server)
-    # GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
-    target_compile_options(broker_test PRIVATE
+    # It waits for the broker: to optimise it takes longer than to run it.
+    target_compile_options(broker_test PRIVATE -O0
         $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
     foreach(suite IN ITEMS client consume dial handler hooks login publish rpc tls topology)
         add_test(NAME broker.${suite} COMMAND broker_test --test-suite=${suite})
