@@ -14,9 +14,8 @@ namespace taskwire {
 enum class on_throw {
     /// It goes back after `requeue_pause`. That counts against a quorum queue's delivery limit.
     requeue,
-    /// It goes to the queue's dead-letter exchange; without one it is dropped. If the handler is
-    /// one
-    /// that replies, the caller gets errc::call_failed with the exception's text.
+    /// It goes to the queue's dead-letter exchange; without one it is dropped. If the handler
+    /// replies, the caller gets errc::call_failed with the exception's text.
     reject,
     dead_letter = reject, ///< AMQP has one method for both
 };

@@ -190,6 +190,16 @@ TEST_SUITE("a desk") {
         CHECK(at.one<order::settle>().delivery == again);
     }
 
+    TEST_CASE("keeps the slot for a higher queue that was empty, until it is so again") {
+        office at({.channel_count = 2, .weights = {1, 1}, .is_strict = true});
+        at.tasks.looked(0, true, at.now);
+        const auto high = at.deliver("high");
+        const auto low = at.deliver("low", 1);
+        CHECK(at.end(high).all<order::run>().empty()); // another may be on its way
+        at.tasks.looked(at.one<order::look>().channel, true, at.now);
+        CHECK(at.read().one<order::run>().task == low);
+    }
+
     TEST_CASE("does not take a task for done because another queue had the same message") {
         office at({.channel_count = 2, .weights = {1, 1}});
         at.tasks.looked(0, true, at.now);

@@ -28,11 +28,11 @@ std::uint64_t count_in(table_view headers, std::string_view name) {
 }
 
 std::optional<field_value> header_of(const delivery& task, std::string_view name) {
-    return task.properties().headers.value_or(table_view{}).find(name);
+    return task.headers().find(name);
 }
 
 bool has_task_header(const delivery& task) {
-    const table_view headers = task.properties().headers.value_or(table_view{});
+    const table_view headers = task.headers();
     for (const auto& [name, value] : headers)
         if (name.starts_with("task-"))
             return true;
@@ -92,7 +92,7 @@ std::uint64_t attempt_of(const spec::basic::properties& properties) {
 }
 
 desk::lost_run_marks lost_run_marks_of(const delivery& task) {
-    const table_view headers = task.properties().headers.value_or(table_view{});
+    const table_view headers = task.headers();
     desk::lost_run_marks told{.is_redelivered = task.redelivered(),
                               .noted = count_in(headers, "task-crashes"),
                               .counted = count_lost_runs(task)};
@@ -112,7 +112,7 @@ std::string_view lease_of(const delivery& task) {
 }
 
 std::uint64_t lease_turn_of(const delivery& task) {
-    return count_in(task.properties().headers.value_or(table_view{}), "task-lease-turn");
+    return count_in(task.headers(), "task-lease-turn");
 }
 
 task_origin origin_of(const delivery& task) {
