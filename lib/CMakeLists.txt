@@ -6,6 +6,7 @@ find_path(TASKWIRE_ASIO_INCLUDE_DIR asio.hpp REQUIRED
 
 add_library(taskwire_client STATIC
     taskwire/asio.cpp
+    taskwire/blocking.cpp
     taskwire/channel.cpp
     taskwire/client.cpp
     taskwire/connect_options.cpp
@@ -33,6 +34,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_routing.cpp
+    taskwire/detail/shared_loop.cpp
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
     taskwire/detail/tls_stream.cpp

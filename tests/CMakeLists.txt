@@ -44,6 +44,6 @@ option(TASKWIRE_UNITY_TESTS "Compile the sources of a test program of the client
 set(CMAKE_UNITY_BUILD OFF) # folders that gain from it switch it on
 
 foreach(folder IN ITEMS support proto simulation captures codegen lib tools broker interop oracles
-        released bench chaos package manual tidy mutations)
+        blocking released bench chaos package manual tidy mutations)
     add_subdirectory(${folder})
 endforeach()

@@ -1,5 +1,5 @@
-# The tutorial's pair of programs, and the README's example.
-foreach(name IN ITEMS new_task worker overview)
+# The pairs of the tutorial, the example of the README, and an importer.
+foreach(name IN ITEMS new_task worker overview blocking_new_task blocking_worker blocking_importer)
     add_executable(taskwire_example_${name} ${name}.cpp)
     set_target_properties(taskwire_example_${name} PROPERTIES OUTPUT_NAME ${name})
     target_link_libraries(taskwire_example_${name} PRIVATE taskwire::client taskwire_build)

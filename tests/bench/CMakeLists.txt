@@ -45,7 +45,11 @@ add_dependencies(scaling_test taskwire_bench_sink)
 enable_language(C)
 add_executable(taskwire_bench_rabbitmqc rabbitmqc.c)
 set_target_properties(taskwire_bench_rabbitmqc PROPERTIES OUTPUT_NAME taskwire-bench-rabbitmqc)
-target_link_libraries(taskwire_bench_rabbitmqc PRIVATE PkgConfig::LIBRABBITMQ)
+target_link_libraries(taskwire_bench_rabbitmqc PRIVATE PkgConfig::LIBRABBITMQ -pthread)
+
+add_executable(taskwire_bench_blocking blocking.cpp)
+set_target_properties(taskwire_bench_blocking PROPERTIES OUTPUT_NAME taskwire-bench-blocking)
+target_link_libraries(taskwire_bench_blocking PRIVATE taskwire::client taskwire_build)
 
 # The counts are valid only in an optimised build without sanitizers.
 if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
@@ -56,6 +60,9 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
     # Beside other load the sink answers late, and the client reads once in vain before it waits.
     set_tests_properties(bench-guard PROPERTIES
         RUN_SERIAL TRUE SKIP_RETURN_CODE 77 TIMEOUT 300)
+    # It fails unless the sink has seen every message.
+    add_test(NAME bench-blocking COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py
+        ${CMAKE_CURRENT_BINARY_DIR} --threads 1,16 --in-flight 1,16 --rounds 1 --count 800)
     # A few hundred messages show that it works, with the installed peers.
     add_test(NAME bench-peers COMMAND Python3::Interpreter
         ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR})

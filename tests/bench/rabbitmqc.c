@@ -1,5 +1,6 @@
 #include <amqp.h>
 #include <amqp_tcp_socket.h>
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +15,8 @@ struct workload {
     uint64_t window;
     amqp_channel_t channels;
     amqp_bytes_t body;
+    int port;
+    unsigned threads; /* each does all of the above, on a connection of its own */
 };
 
 static void require(int fine, const char* what) {
@@ -27,6 +30,22 @@ static void require_reply(amqp_rpc_reply_t reply, const char* what) {
     if (reply.reply_type == AMQP_RESPONSE_LIBRARY_EXCEPTION)
         fprintf(stderr, "%s\n", amqp_error_string2(reply.library_error));
     require(reply.reply_type == AMQP_RESPONSE_NORMAL, what);
+}
+
+/* The clock runs from when the last thread is ready until the last one is done. */
+static pthread_barrier_t line;
+static struct measure began;
+
+static void start_clock(void) {
+    if (pthread_barrier_wait(&line) != 0)
+        began = measure_now();
+    pthread_barrier_wait(&line);
+}
+
+static void stop_clock(const char* name, const struct workload* what) {
+    if (pthread_barrier_wait(&line) != 0)
+        measure_report(name, began, (double)(what->count * what->threads), -1);
+    pthread_barrier_wait(&line);
 }
 
 static amqp_bytes_t queue_name(void) {
@@ -65,7 +84,7 @@ static void publish(amqp_connection_state_t on, const struct workload* what) {
         require_reply(amqp_get_rpc_reply(on), "confirm.select");
     }
     uint64_t* tags = calloc(what->channels + 1U, sizeof *tags);
-    const struct measure since = measure_now();
+    start_clock();
     uint64_t confirmed = 0;
     for (uint64_t sent = 0; sent < what->count; ++sent) {
         while (sent - confirmed >= what->window)
@@ -74,20 +93,20 @@ static void publish(amqp_connection_state_t on, const struct workload* what) {
     }
     while (confirmed < what->count)
         confirmed += wait_confirm(on, tags);
-    measure_report("rabbitmq-c publish", since, (double)what->count, -1);
+    stop_clock("rabbitmq-c publish", what);
     free(tags);
 }
 
 /* A blocking write holds it up; the last answer of each channel shows that all has arrived. */
 static void publish_unconfirmed(amqp_connection_state_t on, const struct workload* what) {
-    const struct measure since = measure_now();
+    start_clock();
     for (uint64_t sent = 0; sent < what->count; ++sent)
         publish_one(on, what, sent);
     for (amqp_channel_t i = 1; i <= what->channels; ++i) {
         amqp_queue_declare(on, i, queue_name(), 1, 0, 0, 0, amqp_empty_table);
         require_reply(amqp_get_rpc_reply(on), "queue.declare");
     }
-    measure_report("rabbitmq-c publish-unconfirmed", since, (double)what->count, -1);
+    stop_clock("rabbitmq-c publish-unconfirmed", what);
 }
 
 static void start_consumer(amqp_connection_state_t on, amqp_channel_t channel, int no_ack) {
@@ -114,10 +133,10 @@ static void consume(amqp_connection_state_t on, const struct workload* what, int
     }
     for (amqp_channel_t i = 1; i <= what->channels; ++i)
         start_consumer(on, i, 0);
-    const struct measure since = measure_now();
+    start_clock();
     for (uint64_t taken = 0; taken < what->count; ++taken)
         take_one(on, 0, busy);
-    measure_report("rabbitmq-c consume", since, (double)what->count, -1);
+    stop_clock("rabbitmq-c consume", what);
 }
 
 static void roundtrip(amqp_connection_state_t on, const struct workload* what) {
@@ -148,14 +167,16 @@ static struct workload read_words(int count, char** words) {
     what.channels = count > 6 ? (amqp_channel_t)strtoul(words[6], NULL, 10) : 1;
     what.body = amqp_bytes_malloc(count > 4 ? strtoul(words[4], NULL, 10) : 256);
     memset(what.body.bytes, 'x', what.body.len);
+    what.port = atoi(words[2]);
+    what.threads = 1;
     return what;
 }
 
-int main(int count, char** words) {
-    const struct workload what = read_words(count, words);
+static void* run(void* given) {
+    const struct workload what = *(const struct workload*)given;
     amqp_connection_state_t on = amqp_new_connection();
     amqp_socket_t* socket = amqp_tcp_socket_new(on);
-    require(amqp_socket_open(socket, "127.0.0.1", atoi(words[2])) == AMQP_STATUS_OK, "connecting");
+    require(amqp_socket_open(socket, "127.0.0.1", what.port) == AMQP_STATUS_OK, "connecting");
     require_reply(amqp_login(on, "/", 0, 131072, 0, AMQP_SASL_METHOD_PLAIN, "guest", "guest"),
                   "login");
     for (amqp_channel_t i = 1; i <= what.channels; ++i) {
@@ -176,5 +197,26 @@ int main(int count, char** words) {
         require(0, what.mode);
     amqp_connection_close(on, AMQP_REPLY_SUCCESS);
     amqp_destroy_connection(on);
+    return NULL;
+}
+
+/* With "-threads" behind the mode each channel is a thread. Threads cannot share a connection. */
+int main(int count, char** words) {
+    struct workload what = read_words(count, words);
+    char* suffix = strstr(words[1], "-threads");
+    if (suffix != NULL) {
+        *suffix = 0;
+        what.threads = what.channels;
+        what.channels = 1;
+        what.count /= what.threads;
+        what.window /= what.threads;
+    }
+    pthread_barrier_init(&line, NULL, what.threads);
+    pthread_t others[what.threads];
+    for (unsigned i = 1; i < what.threads; ++i)
+        require(pthread_create(&others[i], NULL, run, &what) == 0, "starting a thread");
+    run(&what);
+    for (unsigned i = 1; i < what.threads; ++i)
+        pthread_join(others[i], NULL);
     return 0;
 }

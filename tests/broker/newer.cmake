@@ -47,6 +47,13 @@ foreach(version debian IN ZIP_LISTS versions suites)
         ${broker_sh} ${folder} ReadOnly NoWorkQueue)
     on_newer(stops /usr/bin/python3 ${tests}/chaos/stops.py $<TARGET_FILE:taskwire-worker>
         ${broker_sh} ${folder})
+    set(with_url ${tests}/blocking/on_broker.sh url)
+    on_newer(blocking ${with_url} $<TARGET_FILE:blocking_test> --test-suite=broker)
+    if(TARGET taskwire_example_blocking_worker)
+        on_newer(blocking-examples ${with_url} ${tests}/blocking/examples_test.py
+            $<TARGET_FILE_DIR:taskwire_example_blocking_worker>)
+        set_tests_properties(broker-${version}-blocking-examples PROPERTIES RESOURCE_LOCK task_queue)
+    endif()
     # These have brokers of their own, of that version, too.
     on_newer(producer-refusals /usr/bin/python3 ${tests}/tools/producer_faults_test.py
         $<TARGET_FILE:taskwire-producer> ${broker_sh} -k too_large -k permissions)

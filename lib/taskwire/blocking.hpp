@@ -1,0 +1,184 @@
+#pragma once
+
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <taskwire/client_options.hpp>
+#include <taskwire/consumer_options.hpp>
+#include <taskwire/message.hpp>
+#include <taskwire/owned.hpp>
+#include <taskwire/publish_outcome.hpp>
+#include <taskwire/publisher_options.hpp>
+#include <taskwire/settle_result.hpp>
+
+/// The client for ordinary threads: a call returns its result, and there is no event loop to run.
+///
+/// *Lifetimes*: handles are cheap to copy, and keep their client open. Arguments need to live only
+/// for the call.
+/// *Thread safety*: any number of threads may use a handle at once.
+/// *Errors*: calls throw `taskwire::error`; at the end of their time with errc::request_timed_out,
+/// after which the broker may still do what was asked.
+namespace taskwire::blocking {
+
+/// The longest time that a call waits; if empty, `timing::call_timeout`.
+using timeout = std::optional<std::chrono::milliseconds>;
+
+/// The times of a blocking client.
+struct timing {
+    /// For connecting, and for each call that is given no timeout of its own.
+    std::chrono::milliseconds call_timeout{30'000};
+    /// The longest time that a batch's message or an acknowledgement waits for others to share its
+    /// write, and that the socket is unwatched between two calls. At least 1 ms.
+    std::chrono::milliseconds linger{10};
+};
+
+/// Publishes with confirms, like `taskwire::publisher`.
+class publisher {
+  public:
+    /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
+    /// the message was sent, else `refused`.
+    [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
+                                          const spec::basic::properties& properties,
+                                          std::string_view body, timeout within = {}) const;
+    /// Waits for all outcomes, then closes the channel.
+    void close(timeout within = {}) const;
+
+  private:
+    friend class batch;
+    friend class client;
+    struct state;
+    explicit publisher(std::shared_ptr<state> of) : state_(std::move(of)) {}
+
+    std::shared_ptr<state> state_;
+};
+
+/// Any number of messages that are published without waiting for each outcome. It is no
+/// transaction: each message has an outcome of its own.
+class batch {
+  public:
+    /// A message whose outcome is not `confirmed`.
+    struct unconfirmed {
+        std::uint64_t index = 0; ///< as `publish` returned it
+        publish_outcome outcome;
+    };
+
+    explicit batch(publisher through);
+
+    /// Publishes a message, and waits only while the publisher's window is full. Returns its index,
+    /// from 0. If it throws, the message is not published and has no index.
+    std::uint64_t publish(const spec::basic::publish& method,
+                          const spec::basic::properties& properties, std::string_view body,
+                          timeout within = {}) const;
+    /// Removes and returns what is known to be unconfirmed, by index, without waiting.
+    [[nodiscard]] std::vector<unconfirmed> take_unconfirmed() const;
+    /// Waits until every message has its outcome, then does `take_unconfirmed`. The batch can be
+    /// used further, also after a timeout.
+    [[nodiscard]] std::vector<unconfirmed> wait(timeout within = {}) const;
+
+  private:
+    struct tally;
+
+    publisher through_;
+    std::shared_ptr<tally> tally_;
+};
+
+/// Takes messages from a queue, like `taskwire::consumer`. Threads that share one get different
+/// deliveries.
+class consumer {
+  public:
+    /// The next delivery, however long it takes; nothing after `client::request_stop`.
+    [[nodiscard]] std::optional<delivery> next() const {
+        return next_within(std::chrono::milliseconds::max());
+    }
+    /// Like `next`, but also nothing when none has come in time. One that comes too late is for the
+    /// next call.
+    [[nodiscard]] std::optional<delivery> next_within(std::chrono::milliseconds longest) const;
+
+    /// Acknowledges a delivery. Like the next three it never waits.
+    settle_result ack(delivery_id which) const;
+    settle_result ack_up_to(delivery_id which) const;
+    settle_result nack(delivery_id which, bool requeue) const;
+    settle_result reject(delivery_id which, bool requeue) const;
+
+    /// Takes no more deliveries until `resume`; those that have come can be taken and settled.
+    void pause(timeout within = {}) const;
+    void resume(timeout within = {}) const;
+    /// Ends deliveries; after those that have come, `next` throws errc::cancelled.
+    void cancel(timeout within = {}) const;
+    /// Closes the channel; unacknowledged deliveries go back to the queue.
+    void close(timeout within = {}) const;
+
+  private:
+    friend class client;
+    struct state;
+    explicit consumer(std::shared_ptr<state> of) : state_(std::move(of)) {}
+
+    std::shared_ptr<state> state_;
+};
+
+/// A connection that is restored after a loss, like `taskwire::client`. A thread of its own sends
+/// heartbeats and reconnects while no call is being made.
+///
+/// The callbacks of its options run one at a time, on that thread or inside any call. They may use
+/// `request_stop` and `stop_requested`; other calls throw there. They must not destroy a handle.
+/// *Lifetimes*: the destructor of the last handle waits for outstanding outcomes and closes in good
+/// order, for `timing::call_timeout` at most.
+class client {
+  public:
+    /// Connects, and tries again for `timing::call_timeout`.
+    explicit client(const client_options& options, const timing& times = {});
+    /// From one URI, or several separated by commas.
+    explicit client(std::string_view uris, const timing& times = {})
+        : client(client_options::from_uri(uris), times) {}
+
+    /// Sends a method and returns its `owned` reply. What it declares or binds is restored after a
+    /// loss. Without a connection it fails at once.
+    template <proto::requestable Method>
+    auto request(const Method& method, timeout within = {}) const {
+        static_assert(!std::same_as<Method, spec::basic::consume>, "use open_consumer");
+        return [&]<class Reply>(wire::method_list<Reply>) {
+            return owned<Reply>{reply_to(proto::encode_method(method), within)};
+        }(typename Method::replies{});
+    }
+    /// Takes one message, to be settled by this client's `ack`, `nack` or `reject`.
+    [[nodiscard]] got request(const spec::basic::get& method, timeout within = {}) const;
+    settle_result ack(delivery_id which) const;
+    settle_result nack(delivery_id which, bool requeue) const;
+    settle_result reject(delivery_id which, bool requeue) const;
+
+    [[nodiscard]] publisher open_publisher(const publisher_options& options = {},
+                                           timeout within = {}) const;
+    [[nodiscard]] consumer open_consumer(std::string_view queue,
+                                         const consumer_options& options = {},
+                                         timeout within = {}) const;
+
+    /// Replaces the secret of this connection, and of later logins, before it expires.
+    void update_secret(std::string_view new_secret, std::string_view reason,
+                       timeout within = {}) const;
+
+    /// Makes `next` and `next_within` of all its consumers return nothing, from now on. All else
+    /// goes on, so work in hand can be finished and acknowledged. Not for signal handlers.
+    void request_stop() const;
+    [[nodiscard]] bool stop_requested() const;
+    /// Replaces the handlers of these signals: the first signal does `request_stop`, a further one
+    /// has its default effect.
+    void stop_on_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}) const;
+
+    /// Closes in good order and for good; calls that wait in other threads end.
+    void close(timeout within = {}) const;
+
+  private:
+    struct state;
+    std::string reply_to(proto::encoded_method method, timeout within) const;
+
+    std::shared_ptr<state> state_;
+};
+
+} // namespace taskwire::blocking

@@ -1,0 +1,283 @@
+#include <taskwire/detail/shared_loop.hpp>
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+
+namespace taskwire::detail {
+namespace {
+
+/// A thread that is started while one exists takes no signals: they are for the program's threads.
+class signals_blocked {
+#if !defined(_WIN32)
+  public:
+    signals_blocked() {
+        sigset_t all;
+        sigfillset(&all);
+        pthread_sigmask(SIG_BLOCK, &all, &before_);
+    }
+    signals_blocked(const signals_blocked&) = delete;
+    signals_blocked& operator=(const signals_blocked&) = delete;
+    ~signals_blocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
+  private:
+    sigset_t before_{};
+#endif
+};
+
+} // namespace
+
+/// Queues handlers for whoever holds the lock. Its sockets and timers belong to the reactor.
+class shared_loop::executor {
+  public:
+    explicit executor(shared_loop& of) noexcept : loop_(&of) {}
+
+    template <class Function>
+    void execute(Function function) const {
+        loop_->push(std::move(function));
+    }
+    asio::execution_context& query(asio::execution::context_t) const noexcept { return loop_->io_; }
+    static constexpr auto query(asio::execution::blocking_t) noexcept {
+        return asio::execution::blocking_t::never;
+    }
+    bool operator==(const executor&) const noexcept = default;
+
+  private:
+    shared_loop* loop_;
+};
+
+shared_loop::shared_loop(std::chrono::milliseconds linger)
+    : linger_(linger), timer_(get_executor()) {
+    to_ring_.reserve(1);
+    [[maybe_unused]] const signals_blocked meanwhile;
+    thread_ = std::thread{[this] { deputise(); }};
+}
+
+shared_loop::~shared_loop() {
+    lock();
+    end_wait(deputy_);
+    unlock();
+    thread_.join();
+    work_.reset();
+    // Handlers own sockets, which need the reactor's services; destroying one may queue another.
+    holder_ = std::this_thread::get_id();
+    io_.shutdown();
+    while (!due_.empty())
+        due_.pop_front();
+}
+
+asio::any_io_executor shared_loop::get_executor() {
+    return executor{*this};
+}
+
+void shared_loop::lock() {
+    mutex_.lock();
+    holder_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+}
+
+void shared_loop::unlock() {
+    std::array<waiter*, 64> later; // any more are rung under the lock
+    std::size_t count = 0;
+    for (auto* each : to_ring_)
+        if (count < later.size())
+            later[count++] = each;
+        else
+            each->bell.notify_one();
+    to_ring_.clear();
+    holder_.store({}, std::memory_order_relaxed);
+    mutex_.unlock();
+    for (std::size_t i = 0; i < count; ++i)
+        later[i]->bell.notify_one();
+}
+
+/// Of callers that were woken together, the last one writes for all.
+void shared_loop::leave(bool may_linger) {
+    was_visited_ = true;
+    if (!is_watched_)
+        wake(deputy_);
+    if (!may_linger || !is_watched_)
+        is_urgent_ = true;
+    if (is_urgent_ && waking_ == 0)
+        run_due();
+    pass_lead_on();
+    unlock();
+}
+
+void shared_loop::push(callback<>&& handler) {
+    std::unique_lock held{mutex_, std::defer_lock};
+    if (!is_inside()) {
+        held.lock();
+        if (!io_.get_executor().running_in_this_thread())
+            interrupt_leader();
+    }
+    due_.extend() = std::move(handler);
+}
+
+void shared_loop::run_due() {
+    while (!due_.empty()) {
+        try {
+            due_.pop_front().call_in_place();
+        } catch (...) {
+            thrown_ = std::current_exception();
+        }
+    }
+    is_urgent_ = false;
+}
+
+/// Takes one event from the reactor, and runs its handlers. False if there was none.
+bool shared_loop::lead(waiter& who, bool may_block) {
+    leader_ = &who;
+    unlock();
+    std::size_t events = 0;
+    try {
+        events = may_block ? io_.run_one() : io_.poll_one();
+        lock();
+    } catch (...) {
+        lock();
+        thrown_ = std::current_exception();
+    }
+    leader_ = nullptr;
+    run_due();
+    return events != 0;
+}
+
+/// A caller that is waking will lead, or come here itself.
+void shared_loop::pass_lead_on() {
+    if (sleeping_ != 0 && leader_ == nullptr && waking_ == 0)
+        wake(*std::ranges::find_if(waiters_, &waiter::is_asleep));
+}
+
+void shared_loop::sleep(waiter& who, time_point until) {
+    who.is_asleep = true;
+    unlock();
+    std::unique_lock held{mutex_};
+    const auto is_woken = [&] { return !who.is_asleep; };
+    if (until == never)
+        who.bell.wait(held, is_woken);
+    else
+        who.bell.wait_until(held, until, is_woken);
+    who.is_asleep = false;
+    static_cast<void>(held.release());
+    holder_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+}
+
+void shared_loop::wake(waiter& who) {
+    if (!std::exchange(who.is_asleep, false))
+        return;
+    to_ring_.push_back(&who);
+    if (&who != &deputy_) {
+        --sleeping_;
+        ++waking_;
+    }
+}
+
+void shared_loop::end_wait(waiter& who) {
+    who.is_over = true;
+    if (leader_ == &who)
+        interrupt_leader();
+    else
+        wake(who);
+}
+
+void shared_loop::interrupt_leader() {
+    asio::post(io_, [] {});
+}
+
+void shared_loop::stop() {
+    is_stopped_ = true;
+    for (auto& each : waiters_)
+        if (each.operation != 0 && each.is_stoppable)
+            end_wait(each);
+}
+
+/// Keeps a timer that will fire too early, so most waits make no system call for their deadline.
+void shared_loop::watch(time_point deadline) {
+    if (armed_for_ <= deadline)
+        return;
+    timer_.expires_at(deadline);
+    timer_.async_wait([this](std::error_code replaced) {
+        if (!replaced)
+            end_late_waits();
+    });
+    armed_for_ = deadline;
+}
+
+void shared_loop::end_late_waits() {
+    armed_for_ = never;
+    const auto instant = now();
+    auto next = never;
+    for (auto& each : waiters_) {
+        if (each.operation == 0)
+            continue;
+        if (each.deadline <= instant)
+            end_wait(each);
+        else
+            next = std::min(next, each.deadline);
+    }
+    watch(next);
+}
+
+/// While calls are made the deputy stays out of the reactor, where every answer would wake it.
+void shared_loop::deputise() {
+    lock();
+    while (!deputy_.is_over) {
+        is_watched_ = std::exchange(was_visited_, false);
+        if (is_watched_) {
+            pass_lead_on();
+            sleep(deputy_, now() + linger_);
+            run_due(); // what has lingered
+            // Callers that never have to wait leave the socket and the timers unattended.
+            for (bool more = true; more && leader_ == nullptr && sleeping_ + waking_ == 0;)
+                more = lead(deputy_, false) && !deputy_.is_over;
+        } else if (leader_ == nullptr) {
+            lead(deputy_, true);
+        } else {
+            sleep(deputy_); // until a visit ends
+        }
+    }
+    unlock();
+}
+
+bool shared_loop::ticket::redeem() const {
+    if (who->operation != operation)
+        return false;
+    loop->end_wait(*who);
+    return true;
+}
+
+shared_loop::wait::wait(shared_loop& in) : ticket_{&in, in.vacant_, next_operation()} {
+    if (ticket_.who == nullptr) {
+        in.to_ring_.reserve(in.waiters_.size() + 2); // with this one and the deputy
+        ticket_.who = &in.waiters_.emplace_back();
+    }
+    in.vacant_ = ticket_.who->next_vacant;
+    ticket_.who->operation = ticket_.operation;
+    ticket_.who->is_over = false;
+}
+
+shared_loop::wait::~wait() {
+    ticket_.who->operation = 0;
+    ticket_.who->next_vacant = std::exchange(ticket_.loop->vacant_, ticket_.who);
+}
+
+void shared_loop::wait::until(time_point deadline, bool is_stoppable) const {
+    auto& loop = *ticket_.loop;
+    auto& self = *ticket_.who;
+    self.deadline = deadline;
+    self.is_stoppable = is_stoppable;
+    loop.watch(deadline);
+    loop.is_urgent_ = true;
+    while (!self.is_over) {
+        if (loop.is_urgent_ && loop.waking_ == 0) {
+            loop.run_due();
+        } else if (loop.leader_ == nullptr) {
+            loop.lead(self, true);
+        } else {
+            ++loop.sleeping_;
+            loop.sleep(self);
+            --loop.waking_;
+        }
+    }
+}
+
+} // namespace taskwire::detail

@@ -1,0 +1,28 @@
+# taskwire::blocking, its examples, and the code of the pages about it.
+taskwire_label_tests()
+set(CMAKE_UNITY_BUILD ${TASKWIRE_UNITY_TESTS})
+if(NOT TARGET taskwire_client)
+    return()
+endif()
+
+add_executable(blocking_test broker_test.cpp scripted_test.cpp)
+target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
+add_test(NAME blocking.scripted COMMAND blocking_test --test-suite=scripted)
+set_tests_properties(blocking.scripted PROPERTIES
+    FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 240)
+
+function(on_broker name)
+    add_test(NAME blocking.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on_broker.sh ${ARGN})
+    set_tests_properties(blocking.${name} PROPERTIES
+        FIXTURES_REQUIRED "broker;certificates"
+        ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker
+        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 600)
+endfunction()
+on_broker(broker url $<TARGET_FILE:blocking_test> --test-suite=broker)
+on_broker(tls tls-url $<TARGET_FILE:blocking_test> --test-suite=broker)
+
+if(TARGET taskwire_example_blocking_worker)
+    on_broker(examples url ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
+        $<TARGET_FILE_DIR:taskwire_example_blocking_worker>)
+    set_tests_properties(blocking.examples PROPERTIES RESOURCE_LOCK task_queue)
+endif()

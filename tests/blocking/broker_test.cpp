@@ -1,0 +1,128 @@
+#include <cstdlib>
+#include <set>
+
+#include "support.hpp"
+
+/// Blocking calls against the RabbitMQ of $AMQP_URL. Standard C++ alone: it runs on Windows, too.
+namespace taskwire::test {
+namespace {
+
+client_options broker_options() {
+    const char* url = std::getenv("AMQP_URL");
+    REQUIRE_MESSAGE(url != nullptr, "AMQP_URL names no broker; on_broker.sh sets it");
+    return client_options::from_uri(url);
+}
+
+struct with_queue {
+    void put(std::string_view body) const {
+        REQUIRE(publisher.publish({.routing_key = queue}, {}, body).confirmed());
+    }
+    got get() const { return client.request(spec::basic::get{.queue = queue}); }
+
+    blocking::client client{broker_options()};
+    std::string queue{client.request(spec::queue::declare{.exclusive = true})->queue};
+    blocking::publisher publisher = client.open_publisher();
+};
+
+} // namespace
+
+TEST_SUITE_BEGIN("broker");
+
+TEST_CASE_FIXTURE(with_queue, "four threads publish and four consume: each message comes once") {
+    constexpr std::size_t share = 500;
+    const auto consumer = client.open_consumer(queue, {.prefetch_count = 16});
+    const blocking::batch batch{publisher};
+    const auto publish = [&](std::size_t first) {
+        for (auto number = first; number < first + share; ++number)
+            if (number % 5 == 0)
+                put(std::to_string(number));
+            else
+                batch.publish({.routing_key = queue}, {}, std::to_string(number));
+        CHECK(batch.wait().empty());
+    };
+    const auto consume = [&] {
+        std::set<std::string> bodies;
+        const auto end = std::chrono::steady_clock::now() + 60s;
+        while (bodies.size() < share && std::chrono::steady_clock::now() < end)
+            if (const auto task = consumer.next_within(1ms)) { // deadlines race with deliveries
+                CHECK(bodies.emplace(task->body()).second);
+                CHECK(consumer.ack(*task) == settle_result::sent);
+            }
+        return bodies;
+    };
+    std::vector<std::future<void>> publishing;
+    std::vector<std::future<std::set<std::string>>> consuming;
+    for (std::size_t i = 0; i < 4; ++i) {
+        publishing.push_back(aside([&, i] { publish(i * share); }));
+        consuming.push_back(aside(consume));
+    }
+    std::set<std::string> all;
+    for (std::size_t i = 0; i < 4; ++i) {
+        publishing[i].get();
+        all.merge(consuming[i].get());
+    }
+    CHECK(all.size() == 4 * share);
+    consumer.close();
+    CHECK(get().empty);
+}
+
+TEST_CASE_FIXTURE(with_queue, "refusals carry the broker's words, and the client goes on") {
+    const auto what = thrown_by([&] { return client.open_consumer("blocking.absent"); });
+    CHECK(what.code() == reply_code::not_found);
+    CHECK(says(what, "blocking.absent"));
+    const auto lost =
+        publisher.publish({.routing_key = "blocking.absent", .mandatory = true}, {}, "");
+    CHECK(lost.what() == kind::returned);
+    CHECK(lost.text() == "NO_ROUTE");
+    put("fine");
+    publisher.close();
+    CHECK(publisher.publish({}, {}, "").what() == kind::refused);
+
+    auto wrong = broker_options();
+    wrong.connect.protocol.credentials.password = "wrong";
+    CHECK(says(thrown_by([&] { return blocking::client{wrong}; }), "ACCESS_REFUSED"));
+}
+
+TEST_CASE_FIXTURE(with_queue, "a body that no socket takes at once is got, requeued, settled") {
+    std::string body(std::size_t{12} << 20U, 'x');
+    for (std::size_t i = 0; i < body.size(); i += 999)
+        body[i] = static_cast<char>(i);
+    put(body);
+    const auto first = get();
+    CHECK((first.message.body() == body));
+    CHECK(client.nack(first.message, true) == settle_result::sent);
+    const auto again = get();
+    CHECK(again.message.redelivered());
+    CHECK(client.ack(again.message) == settle_result::sent);
+    CHECK(client.reject(again.message, true) == settle_result::unknown);
+}
+
+TEST_CASE_FIXTURE(with_queue, "a consumer pauses, resumes, settles many and is cancelled") {
+    const auto consumer = client.open_consumer(queue, {.prefetch_count = 2});
+    consumer.pause();
+    put("a");
+    put("b");
+    CHECK(client.request(spec::queue::declare{.queue = queue, .passive = true})->message_count ==
+          2);
+    consumer.resume();
+    CHECK(consumer.next().value().body() == "a");
+    consumer.nack(consumer.next().value(), true);
+    consumer.ack_up_to(consumer.next().value());
+    consumer.cancel();
+    CHECK(thrown_by([&] { return consumer.next(); }).code() == errc::cancelled);
+    consumer.close();
+    CHECK(get().empty);
+}
+
+TEST_CASE("handles keep their client open, and may end in any thread") {
+    std::optional<with_queue> first{std::in_place};
+    auto consumer = first->client.open_consumer(first->queue);
+    first->put("kept");
+    first.reset();
+    auto last = aside([&] { return blocking::consumer{std::move(consumer)}.next(); });
+    CHECK(last.get().value().body() == "kept");
+}
+
+TEST_SUITE_END();
+
+} // namespace taskwire::test

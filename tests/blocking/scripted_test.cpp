@@ -1,0 +1,315 @@
+#include <unistd.h>
+
+#include <thread>
+
+#include "server.hpp"
+#include "support.hpp"
+
+/// Blocking calls against a server that the test plays: silence, losses, the order of answers.
+namespace taskwire::test {
+namespace {
+
+namespace basic = spec::basic;
+
+/// With this the client's own thread does nothing: callers must do all.
+constexpr blocking::timing no_deputy{.linger = 1h};
+
+client_options options_at(std::uint16_t port, client_options options = {}) {
+    options.connect.endpoints = {{"127.0.0.1", port, false}};
+    options.connect.protocol.close_timeout = 1ms; // most tests do not answer the close
+    options.recovery.stable_after = 0ms;
+    return options;
+}
+
+struct played {
+    explicit played(const blocking::timing& times = {}, const client_options& options = {}) {
+        auto opening =
+            aside([&] { return blocking::client{options_at(listener.port(), options), times}; });
+        accept();
+        near = opening.get();
+    }
+    ~played() {
+        if (near)
+            near->close();
+    }
+    void accept() {
+        far = listener.accept();
+        far.open();
+    }
+    blocking::publisher open_publisher(const publisher_options& options = {}) {
+        auto opening = aside([&] { return near->open_publisher(options); });
+        const auto channel = far.open_channel();
+        far.expect<spec::confirm::select>();
+        far.send(channel, spec::confirm::select_ok{});
+        return opening.get();
+    }
+    blocking::consumer open_consumer() {
+        auto opening = aside([&] { return near->open_consumer("q", {.prefetch_count = 9}); });
+        accept_consumer();
+        return opening.get();
+    }
+    void accept_consumer() {
+        const auto channel = far.open_channel();
+        far.expect<basic::qos>();
+        far.send(channel, basic::qos_ok{});
+        far.expect<basic::consume>();
+        far.send(channel, basic::consume_ok{"c"});
+    }
+    void deliver(std::uint64_t tag, std::string_view body) {
+        far.send_message(1, basic::deliver{"c", tag, false, "", "q"}, {}, body);
+    }
+
+    server listener;
+    peer far;
+    std::optional<blocking::client> near;
+};
+
+} // namespace
+
+TEST_SUITE_BEGIN("scripted");
+
+TEST_CASE("connecting ends at its deadline, with the last reason") {
+    server listener;
+    auto opening = aside([&] {
+        auto options = options_at(listener.port());
+        options.connect.credentials_provider = [](proto::credentials&) {
+            return make_error_code(std::errc::io_error);
+        };
+        return blocking::client{options, {.call_timeout = 3s}};
+    });
+    const auto what = thrown_by([&] { return opening.get(); });
+    CHECK(what.code() == errc::request_timed_out);
+    CHECK(says(what, "waited 3000 ms for a connection"));
+    CHECK(says(what, "no credentials"));
+}
+
+TEST_CASE("a late publish is unknown if it was sent, else refused and never sent") {
+    played with;
+    const auto publisher = with.open_publisher({.unconfirmed_count_max = 1});
+    const auto sent = publisher.publish({}, {}, "sent", 20ms);
+    CHECK(sent.what() == kind::unknown);
+    CHECK(sent.code() == errc::request_timed_out);
+    CHECK(publisher.publish({}, {}, "kept back", 20ms).what() == kind::refused);
+    CHECK(with.far.expect_message().body == "sent");
+
+    auto third = aside([&] { return publisher.publish({}, {}, "third"); });
+    with.far.send(1, basic::ack{1});
+    CHECK(with.far.expect_message().body == "third");
+    with.far.send(1, basic::nack{2});
+    CHECK(third.get().what() == kind::nacked);
+}
+
+TEST_CASE("each thread has its own deadline") {
+    played with;
+    const auto consumer = with.open_consumer();
+    const auto publisher = with.open_publisher({.confirm_timeout = 1h});
+    auto longest = aside([&] { return publisher.publish({}, {}, "a", 1h); });
+    with.far.expect_message();
+    const auto began = std::chrono::steady_clock::now();
+    auto longer = aside([&] { return publisher.publish({}, {}, "b", 300ms); });
+    with.far.expect_message();
+    CHECK(!consumer.next_within(1ms));
+    CHECK(longer.wait_for(20s) == std::future_status::ready);
+    CHECK(std::chrono::steady_clock::now() - began >= 300ms);
+    with.far.send(2, basic::ack{2, true});
+    CHECK(longest.get().confirmed());
+}
+
+TEST_CASE("a request that is not answered is named") {
+    const played with;
+    const auto what = thrown_by([&] { return with.near->request(spec::queue::purge{}, 5ms); });
+    CHECK(what.code() == errc::request_timed_out);
+    CHECK(says(what, "waited 5 ms for queue.purge"));
+}
+
+TEST_CASE("a delivery that comes too late is for the next call") {
+    played with;
+    const auto consumer = with.open_consumer();
+    for (const auto time : {std::chrono::milliseconds::min(), 0ms, 5ms})
+        CHECK(!consumer.next_within(time));
+    with.deliver(1, "late");
+    CHECK(consumer.next_within(20s).value().body() == "late");
+}
+
+TEST_CASE("a thread that has its answer leaves the socket to one that has not") {
+    played with{no_deputy};
+    const auto publisher = with.open_publisher();
+    std::vector<std::future<publish_outcome>> calls;
+    for (int i = 0; i < 4; ++i) {
+        calls.push_back(aside([&] { return publisher.publish({}, {}, "m"); }));
+        with.far.expect_message();
+    }
+    for (const auto tag : {1U, 3U, 2U, 4U}) {
+        with.far.send(1, basic::ack{tag});
+        CHECK(calls[tag - 1].wait_for(20s) == std::future_status::ready);
+    }
+    with.near->close();
+    for (auto& each : calls)
+        CHECK(each.get().confirmed());
+}
+
+TEST_CASE("one confirm wakes a hundred threads") {
+    played with;
+    const auto publisher = with.open_publisher();
+    std::vector<std::future<publish_outcome>> calls;
+    for (int i = 0; i < 100; ++i) {
+        calls.push_back(aside([&] { return publisher.publish({}, {}, "m"); }));
+        with.far.expect_message();
+    }
+    with.far.send(1, basic::ack{100, true});
+    for (auto& each : calls)
+        CHECK(each.get().confirmed());
+}
+
+TEST_CASE("a batch's messages leave without a further call") {
+    played with;
+    const blocking::batch batch{with.open_publisher()};
+    for (const auto* body : {"a", "b", "c"}) {
+        batch.publish({}, {}, body);
+        CHECK(with.far.expect_message().body == body);
+    }
+}
+
+TEST_CASE("a batch waits for its window, writes once, and names what is not confirmed") {
+    played with{no_deputy};
+    const blocking::batch batch{with.open_publisher({.unconfirmed_count_max = 3})};
+    for (const auto index : {0U, 1U, 2U})
+        CHECK(batch.publish({}, {}, "m") == index);
+    CHECK(!with.far.has_next_frame());
+    CHECK(says(thrown_by([&] { return batch.publish({}, {}, "m", 5ms); }), "room"));
+    CHECK(thrown_by([&] { return batch.wait(5ms); }).code() == errc::request_timed_out);
+    for (int i = 0; i < 3; ++i)
+        with.far.expect_message();
+    with.far.send(1, basic::nack{3});
+    with.far.send(1, basic::ack{2});
+    with.far.send(1, basic::nack{1});
+    const auto failed = batch.wait();
+    REQUIRE(failed.size() == 2);
+    CHECK(failed[0].index == 0);
+    CHECK(failed[1].index == 2);
+    CHECK(batch.publish({.routing_key = std::string(256, 'x')}, {}, "m") == 3);
+    CHECK(batch.take_unconfirmed().at(0).outcome.code() == errc::string_too_long);
+}
+
+TEST_CASE("the last handle waits for outcomes, then closes in good order") {
+    played with;
+    blocking::batch{with.open_publisher()}.publish({}, {}, "last");
+    const auto ending = aside([&] { with.near.reset(); });
+    CHECK(with.far.expect_message().body == "last");
+    with.far.send(1, basic::ack{1});
+    with.far.expect<spec::channel::close>();
+    with.far.send(1, spec::channel::close_ok{});
+    with.far.expect<spec::connection::close>();
+}
+
+TEST_CASE("the last handle gives up on a silent broker") {
+    played with{{.call_timeout = 3s}};
+    with.near->stop_on_signals({SIGUSR1});
+    blocking::batch{with.open_publisher({.confirm_timeout = 1h})}.publish({}, {}, "last");
+    with.near.reset();
+    CHECK(with.far.expect_message().body == "last");
+    with.far.expect_eof();
+}
+
+TEST_CASE("the connection is restored while the program makes no call") {
+    played with;
+    const auto consumer = with.open_consumer();
+    with.deliver(1, "before");
+    const auto before = consumer.next().value();
+    with.far.reset();
+    with.accept();
+    with.accept_consumer();
+    with.deliver(1, "after");
+    const auto after = consumer.next().value();
+    CHECK(consumer.ack(before) == settle_result::stale);
+    CHECK(consumer.reject(after, true) == settle_result::sent);
+    CHECK(with.far.expect<basic::reject>()->requeue);
+}
+
+TEST_CASE("the connection is served while calls never have to wait") {
+    played with{{.linger = 200ms}};
+    const std::jthread busy{[&](const std::stop_token& stop) {
+        while (!stop.stop_requested())
+            with.near->ack({});
+    }};
+    with.far.send(0, spec::connection::close{320, "going down"});
+    CHECK_NOTHROW(with.far.expect<spec::connection::close_ok>());
+}
+
+TEST_CASE("a stop ends the wait for deliveries, and nothing else") {
+    played with;
+    const auto consumer = with.open_consumer();
+    const auto publisher = with.open_publisher();
+    with.deliver(1, "in hand");
+    const auto task = consumer.next().value();
+    auto waiting = aside([&] { return consumer.next_within(40s); });
+    auto publishing = aside([&] { return publisher.publish({}, {}, "result"); });
+    with.far.expect_message();
+    CHECK(!with.near->stop_requested());
+    SUBCASE("from a thread") {
+        with.near->request_stop();
+    }
+    SUBCASE("by a signal") {
+        with.near->stop_on_signals({SIGUSR1});
+        ::kill(::getpid(), SIGUSR1);
+    }
+    CHECK(waiting.wait_for(20s) == std::future_status::ready);
+    CHECK(!waiting.get());
+    CHECK(with.near->stop_requested());
+    CHECK((std::signal(SIGUSR1, SIG_DFL) == SIG_DFL));
+    with.deliver(2, "not taken");
+    with.far.send(2, basic::ack{1});
+    CHECK(publishing.get().confirmed());
+    CHECK(!consumer.next());
+    consumer.ack(task);
+    CHECK(with.far.expect<basic::ack>()->delivery_tag == 1);
+}
+
+TEST_CASE("the program's own signals end no call") {
+    played with;
+    const auto publisher = with.open_publisher();
+    struct sigaction without_restart{};
+    without_restart.sa_handler = [](int) {};
+    ::sigaction(SIGUSR2, &without_restart, nullptr);
+    std::jthread caller{[&] { CHECK(publisher.publish({}, {}, "m").confirmed()); }};
+    with.far.expect_message();
+    for (int i = 0; i < 100; ++i)
+        ::pthread_kill(caller.native_handle(), SIGUSR2);
+    with.far.send(1, basic::ack{1});
+}
+
+TEST_CASE("closing ends the calls of other threads") {
+    played with;
+    const auto consumer = with.open_consumer();
+    auto waiting = aside([&] { return consumer.next(); });
+    with.near->close();
+    CHECK(thrown_by([&] { return waiting.get(); }).code() == errc::connection_closed);
+}
+
+TEST_CASE("a callback may stop its client; another call throws, and the program learns it") {
+    std::atomic<const blocking::client*> own = nullptr;
+    client_options options;
+    options.connect.on_blocked = [&](bool, std::string_view) {
+        own.load()->request_stop();
+        own.load()->close();
+    };
+    played with{no_deputy, options};
+    own = &*with.near;
+    const auto consumer = with.open_consumer();
+    with.far.send(0, spec::connection::blocked{"low on memory"});
+    CHECK(!consumer.next());
+    CHECK(thrown_by([&] { return consumer.next(); }).code() ==
+          std::errc::resource_deadlock_would_occur);
+}
+
+TEST_CASE("a new secret reaches the broker") {
+    played with;
+    auto renewing = aside([&] { with.near->update_secret("token", "expiry"); });
+    CHECK(with.far.expect<spec::connection::update_secret>()->new_secret == "token");
+    with.far.send(0, spec::connection::update_secret_ok{});
+    renewing.get();
+}
+
+TEST_SUITE_END();
+
+} // namespace taskwire::test
