@@ -2,8 +2,14 @@ cmake_minimum_required(VERSION 3.25)
 project(taskwire VERSION 0.2.0 LANGUAGES CXX
     DESCRIPTION "AMQP 0-9-1 client for RabbitMQ work queues")
 
+# The libraries are for Windows and macOS, too; the tools and their packages are not.
+set(top_level_on_linux OFF)
+if(PROJECT_IS_TOP_LEVEL AND LINUX)
+    set(top_level_on_linux ON)
+endif()
+
 option(TASKWIRE_BUILD_CLIENT "Build taskwire::client (needs Asio and OpenSSL)" ON)
-option(TASKWIRE_BUILD_TOOLS "Build the command-line producer, worker and benchmark" ${PROJECT_IS_TOP_LEVEL})
+option(TASKWIRE_BUILD_TOOLS "Build the command-line producer, worker and benchmark" ${top_level_on_linux})
 option(TASKWIRE_BUILD_EXAMPLES "Build the tutorial programs" ${PROJECT_IS_TOP_LEVEL})
 option(TASKWIRE_BUILD_TESTS "Build the tests" OFF)
 option(TASKWIRE_BUILD_CODEGEN "Build the code generator (developers only; needs pugixml)" OFF)
@@ -46,6 +52,6 @@ endif()
 if(PROJECT_IS_TOP_LEVEL)
     include(TaskwireDocs)
 endif()
-if(PROJECT_IS_TOP_LEVEL AND TASKWIRE_INSTALL)
+if(top_level_on_linux AND TASKWIRE_INSTALL AND NOT TASKWIRE_ASIO STREQUAL "boost")
     include(tools/packaging/debian.cmake)
 endif()

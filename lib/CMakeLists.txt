@@ -1,8 +1,6 @@
 # taskwire::client, the protocol on sockets: proto + Asio + OpenSSL.
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
-find_path(TASKWIRE_ASIO_INCLUDE_DIR asio.hpp REQUIRED
-    DOC "Folder of standalone Asio's headers (Debian: libasio-dev)")
 
 add_library(taskwire_client STATIC
     taskwire/asio.cpp
@@ -42,17 +40,10 @@ add_library(taskwire_client STATIC
 add_library(taskwire::client ALIAS taskwire_client)
 set_target_properties(taskwire_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON)
 target_compile_features(taskwire_client PUBLIC cxx_std_20)
-# Public: a user who compiled Asio's headers with other definitions would break the one-definition
-# rule. clang finds asio::awaitable only when told that coroutines exist.
-target_compile_definitions(taskwire_client PUBLIC
-    ASIO_STANDALONE ASIO_NO_DEPRECATED ASIO_SEPARATE_COMPILATION
-    ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1 ASIO_DISABLE_STD_ALIGNED_ALLOC
-    INTERFACE $<INSTALL_INTERFACE:TASKWIRE_INSTALLED>)
 target_include_directories(taskwire_client PUBLIC
     $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-target_include_directories(taskwire_client SYSTEM PUBLIC
-    $<BUILD_INTERFACE:${TASKWIRE_ASIO_INCLUDE_DIR}>)
+include(TaskwireUseAsio)
 target_link_libraries(taskwire_client
     PUBLIC taskwire::proto Threads::Threads OpenSSL::SSL OpenSSL::Crypto
     PRIVATE $<BUILD_INTERFACE:taskwire_build>)

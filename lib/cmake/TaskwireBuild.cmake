@@ -2,6 +2,16 @@
 
 add_library(taskwire_build INTERFACE)
 target_compile_features(taskwire_build INTERFACE cxx_std_20)
+if(MSVC) # and clang-cl
+    target_compile_options(taskwire_build INTERFACE /W4 /permissive- /utf-8 /bigobj
+        $<$<BOOL:${TASKWIRE_WERROR}>:/WX>
+        $<$<BOOL:${TASKWIRE_SANITIZE}>:/fsanitize=${TASKWIRE_SANITIZE}>)
+    target_compile_definitions(taskwire_build INTERFACE NOMINMAX _CRT_SECURE_NO_WARNINGS)
+    return()
+endif()
+if(MINGW) # Asio's templates need more sections than a plain object file has
+    target_compile_options(taskwire_build INTERFACE -Wa,-mbig-obj)
+endif()
 target_compile_options(taskwire_build INTERFACE -Wall -Wextra -Wconversion -Wshadow)
 if(TASKWIRE_WERROR)
     target_compile_options(taskwire_build INTERFACE -Werror)

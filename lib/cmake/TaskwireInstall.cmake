@@ -16,6 +16,7 @@ configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/taskwireConfig.cmake.in
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/taskwireConfigVersion.cmake
     COMPATIBILITY AnyNewerVersion)
 install(FILES
+    ${CMAKE_CURRENT_LIST_DIR}/TaskwireAsio.cmake
     ${CMAKE_CURRENT_BINARY_DIR}/taskwireConfig.cmake
     ${CMAKE_CURRENT_BINARY_DIR}/taskwireConfigVersion.cmake
     DESTINATION ${package_dir} COMPONENT dev)
@@ -24,6 +25,9 @@ if(TASKWIRE_HAS_CLIENT)
     file(RELATIVE_PATH lib_to_include ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
     get_target_property(definitions taskwire_client COMPILE_DEFINITIONS)
     list(JOIN definitions " -D" definitions)
+    if(WIN32)
+        set(system_libraries " -lws2_32 -lmswsock")
+    endif()
     configure_file(${CMAKE_CURRENT_LIST_DIR}/taskwire.pc.in taskwire.pc @ONLY)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/taskwire.pc
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)

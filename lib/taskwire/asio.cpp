@@ -3,3 +3,7 @@
 
 #include <asio/impl/src.hpp>
 #include <asio/ssl/impl/src.hpp>
+
+bool taskwire::detail::needs_an_archive_built_with(this_asio) noexcept {
+    return true;
+}

@@ -15,14 +15,15 @@
 #include <asio/strand.hpp>
 #include <asio/use_awaitable.hpp>
 #include <asio/use_future.hpp>
+#include <asio/version.hpp>
 
-#if defined(TASKWIRE_INSTALLED)
+#if defined(TASKWIRE_INSTALLED) && defined(__ELF__)
 #include <taskwire/detail/asio_linkage.hpp>
 #endif
 
 // Without this macro Asio's choice of allocation functions depends on the headers before it: one
 // source could free with one function what another allocated with the other.
-#if !defined(ASIO_DISABLE_STD_ALIGNED_ALLOC)
+#if !defined(ASIO_DISABLE_STD_ALIGNED_ALLOC) && !defined(BOOST_ASIO_DISABLE_STD_ALIGNED_ALLOC)
 #error "define ASIO_DISABLE_STD_ALIGNED_ALLOC, as the target taskwire::client does"
 #endif
 
@@ -31,4 +32,26 @@ namespace taskwire {
 /// Serialises all that happens on one connection.
 using strand = asio::strand<asio::any_io_executor>;
 
+namespace detail {
+
+template <int Version>
+struct standalone_asio {};
+template <int Version>
+struct boost_asio {};
+
+#if defined(TASKWIRE_BOOST_ASIO)
+using this_asio = boost_asio<BOOST_ASIO_VERSION>;
+/// What Asio's functions take by reference; it converts to a std::error_code.
+using asio_error = boost::system::error_code;
+#else
+using this_asio = standalone_asio<ASIO_VERSION>;
+using asio_error = std::error_code;
+#endif
+
+/// The archive holds a part of Asio, and defines this for that Asio alone: with other headers a
+/// program does not link. An initialiser calls it, since a linker may drop a mere reference.
+bool needs_an_archive_built_with(this_asio) noexcept;
+inline const bool has_the_archives_asio = needs_an_archive_built_with(this_asio{});
+
+} // namespace detail
 } // namespace taskwire

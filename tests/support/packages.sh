@@ -11,6 +11,7 @@ usage: packages.sh SET...
   tests    what the test suite needs besides
   packaging what cpack needs for Debian packages
   arm64    the cross compiler
+  platforms mingw-w64, Wine and Boost, for the long form of the tests
   fuzz     clang 19 with libFuzzer, and what reads its coverage
   peers    the clients and tools that tests/bench/peers.py compares with
   captures what recording tests/data/captures anew needs besides
@@ -35,6 +36,7 @@ packages_of() {
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;
+    platforms) echo g++-mingw-w64-x86-64-posix wine wine64 libboost1.81-dev ;;
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \

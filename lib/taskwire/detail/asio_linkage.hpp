@@ -6,37 +6,37 @@
 /// compiler to the next: their signatures hold expressions. A program of another compiler finds
 /// them here; else the archive's win.
 /// *Source*: Asio 1.22, any_io_executor.hpp, which declares these specialisations.
-namespace asio {
 
 template <>
-[[gnu::weak]] any_io_executor any_io_executor::require(const execution::blocking_t::never_t& wanted,
-                                                       int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::require(const asio::execution::blocking_t::never_t& wanted, int) const {
     return base_type::require(wanted);
 }
 template <>
-[[gnu::weak]] any_io_executor
-any_io_executor::prefer(const execution::blocking_t::possibly_t& wanted, int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::prefer(const asio::execution::blocking_t::possibly_t& wanted, int) const {
     return base_type::prefer(wanted);
 }
 template <>
-[[gnu::weak]] any_io_executor
-any_io_executor::prefer(const execution::outstanding_work_t::tracked_t& wanted, int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::prefer(const asio::execution::outstanding_work_t::tracked_t& wanted,
+                              int) const {
     return base_type::prefer(wanted);
 }
 template <>
-[[gnu::weak]] any_io_executor
-any_io_executor::prefer(const execution::outstanding_work_t::untracked_t& wanted, int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::prefer(const asio::execution::outstanding_work_t::untracked_t& wanted,
+                              int) const {
     return base_type::prefer(wanted);
 }
 template <>
-[[gnu::weak]] any_io_executor
-any_io_executor::prefer(const execution::relationship_t::fork_t& wanted, int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::prefer(const asio::execution::relationship_t::fork_t& wanted, int) const {
     return base_type::prefer(wanted);
 }
 template <>
-[[gnu::weak]] any_io_executor
-any_io_executor::prefer(const execution::relationship_t::continuation_t& wanted, int) const {
+[[gnu::weak]] asio::any_io_executor
+asio::any_io_executor::prefer(const asio::execution::relationship_t::continuation_t& wanted,
+                              int) const {
     return base_type::prefer(wanted);
 }
-
-} // namespace asio

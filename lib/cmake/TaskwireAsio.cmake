@@ -1,0 +1,21 @@
+# Finds the Asio of `kind`, standalone or boost, for the build and for the installed package. Sets
+# TASKWIRE_ASIO_INCLUDE_DIR, and the variable `version` to "1.22.1", or to "" if there is none.
+# Further arguments are folders to try first.
+function(taskwire_find_asio kind version)
+    set(header asio/version.hpp)
+    if(kind STREQUAL "boost")
+        set(header boost/${header})
+    elseif(NOT kind STREQUAL "standalone")
+        message(FATAL_ERROR "TASKWIRE_ASIO is '${kind}'; set it to standalone or boost")
+    endif()
+    find_path(TASKWIRE_ASIO_INCLUDE_DIR ${header} HINTS ${ARGN} DOC "The folder that has ${header}")
+    set(${version} "" PARENT_SCOPE)
+    if(EXISTS "${TASKWIRE_ASIO_INCLUDE_DIR}/${header}")
+        file(STRINGS "${TASKWIRE_ASIO_INCLUDE_DIR}/${header}" line REGEX "define .*ASIO_VERSION ")
+        string(REGEX MATCH "[0-9]+" number "${line}")
+        math(EXPR major "${number} / 100000")
+        math(EXPR minor "${number} / 100 % 1000")
+        math(EXPR patch "${number} % 100")
+        set(${version} ${major}.${minor}.${patch} PARENT_SCOPE)
+    endif()
+endfunction()

@@ -1,0 +1,50 @@
+# Gives taskwire_client its Asio.
+include(TaskwireAsio)
+set(TASKWIRE_ASIO standalone CACHE STRING "The Asio to build on: standalone or boost")
+set_property(CACHE TASKWIRE_ASIO PROPERTY STRINGS standalone boost)
+taskwire_find_asio("${TASKWIRE_ASIO}" version)
+if(NOT version OR version VERSION_LESS 1.22)
+    message(FATAL_ERROR "taskwire::client needs ${TASKWIRE_ASIO} Asio 1.22 or newer, and found "
+        "'${version}' in ${TASKWIRE_ASIO_INCLUDE_DIR}. Install it (Debian: libasio-dev, or for "
+        "boost libboost1.81-dev), or set TASKWIRE_ASIO_INCLUDE_DIR.")
+endif()
+set(TASKWIRE_ASIO_VERSION ${version} PARENT_SCOPE)
+
+# Public: a user who compiled Asio's headers with other definitions would break the one-definition
+# rule. clang finds asio::awaitable only when told that coroutines exist.
+set(definitions ASIO_SEPARATE_COMPILATION ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1
+    ASIO_DISABLE_STD_ALIGNED_ALLOC)
+if(TASKWIRE_ASIO STREQUAL "standalone")
+    list(PREPEND definitions ASIO_STANDALONE ASIO_NO_DEPRECATED)
+else()
+    if(TASKWIRE_BUILD_TOOLS)
+        message(FATAL_ERROR "The tools need standalone Asio: set TASKWIRE_BUILD_TOOLS=OFF")
+    endif()
+    list(TRANSFORM definitions PREPEND BOOST_)
+    list(APPEND definitions TASKWIRE_BOOST_ASIO)
+    # <asio/X> leads to <boost/asio/X>, so that one text serves both.
+    set(bridge ${CMAKE_CURRENT_BINARY_DIR}/bundled)
+    file(GLOB_RECURSE headers RELATIVE ${TASKWIRE_ASIO_INCLUDE_DIR}/boost
+        ${TASKWIRE_ASIO_INCLUDE_DIR}/boost/asio/*.hpp)
+    list(FILTER headers EXCLUDE REGEX "/detail/")
+    foreach(header IN LISTS headers)
+        file(CONFIGURE OUTPUT ${bridge}/${header} CONTENT "#include <boost/${header}>
+namespace boost::asio {}
+namespace asio = boost::asio;
+")
+    endforeach()
+    target_include_directories(taskwire_client SYSTEM PUBLIC $<BUILD_INTERFACE:${bridge}>
+        $<INSTALL_INTERFACE:$<INSTALL_PREFIX>/${CMAKE_INSTALL_INCLUDEDIR}/taskwire/bundled>)
+    if(TASKWIRE_INSTALL)
+        install(DIRECTORY ${bridge} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/taskwire COMPONENT dev)
+    endif()
+endif()
+target_compile_definitions(taskwire_client PUBLIC ${definitions}
+    INTERFACE $<INSTALL_INTERFACE:TASKWIRE_INSTALLED>)
+target_include_directories(taskwire_client SYSTEM PUBLIC
+    $<BUILD_INTERFACE:${TASKWIRE_ASIO_INCLUDE_DIR}>)
+
+if(WIN32)
+    target_compile_definitions(taskwire_client PUBLIC _WIN32_WINNT=0x0A00) # Windows 10
+    target_link_libraries(taskwire_client PUBLIC ws2_32 mswsock)
+endif()
