@@ -26,3 +26,11 @@ if(TARGET taskwire_example_blocking_worker)
         $<TARGET_FILE_DIR:taskwire_example_blocking_worker>)
     set_tests_properties(blocking.examples PROPERTIES RESOURCE_LOCK task_queue)
 endif()
+
+set(snippets ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py)
+set(page ${PROJECT_SOURCE_DIR}/lib/docs/coming-from.md)
+add_custom_command(OUTPUT coming_from.cpp COMMAND ${snippets} write ${page} coming_from.cpp
+    DEPENDS ${snippets} ${page})
+add_executable(coming_from coming_from.cpp)
+target_link_libraries(coming_from PRIVATE taskwire::client taskwire_build)
+on_broker(coming-from url ${snippets} check ${page} $<TARGET_FILE:coming_from>)
