@@ -337,8 +337,15 @@ void client::stop_on_signals(std::initializer_list<int> signals) const {
     const blocking_call call{*state_};
     auto& loop = state_->loop;
     const auto caught = std::make_shared<asio::signal_set>(loop.get_executor());
-    for (const int each : signals)
+    for (const int each : signals) {
         caught->add(each);
+#if !defined(_WIN32) // with Asio's flags a read or write of the work in hand would fail
+        struct sigaction action {};
+        ::sigaction(each, nullptr, &action);
+        action.sa_flags |= SA_RESTART;
+        ::sigaction(each, &action, nullptr);
+#endif
+    }
     // The set ends with its handler, and the signals get their default effect.
     caught->async_wait([caught, &loop](std::error_code, int) { loop.stop(); });
 }

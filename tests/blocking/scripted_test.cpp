@@ -278,6 +278,16 @@ TEST_CASE("the program's own signals end no call") {
     with.far.send(1, basic::ack{1});
 }
 
+#if defined(__linux__)
+TEST_CASE("a signal that stops lets the program's system calls go on") {
+    const played with;
+    with.near->stop_on_signals({SIGTERM});
+    struct sigaction action {};
+    ::sigaction(SIGTERM, nullptr, &action);
+    CHECK((action.sa_flags & SA_RESTART) != 0);
+}
+#endif
+
 TEST_CASE("closing ends the calls of other threads") {
     played with;
     const auto consumer = with.open_consumer();
