@@ -26,7 +26,7 @@ if(TASKWIRE_HAS_CLIENT)
     get_target_property(definitions taskwire_client COMPILE_DEFINITIONS)
     list(JOIN definitions " -D" definitions)
     if(WIN32)
-        set(system_libraries " -lws2_32 -lmswsock")
+        set(system_libraries " -lws2_32 -lmswsock -lbcrypt")
     endif()
     configure_file(${CMAKE_CURRENT_LIST_DIR}/taskwire.pc.in taskwire.pc @ONLY)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/taskwire.pc

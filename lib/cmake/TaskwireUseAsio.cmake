@@ -46,5 +46,5 @@ target_include_directories(taskwire_client SYSTEM PUBLIC
 
 if(WIN32)
     target_compile_definitions(taskwire_client PUBLIC _WIN32_WINNT=0x0A00) # Windows 10
-    target_link_libraries(taskwire_client PUBLIC ws2_32 mswsock)
+    target_link_libraries(taskwire_client PUBLIC ws2_32 mswsock bcrypt)
 endif()
