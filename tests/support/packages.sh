@@ -36,7 +36,7 @@ packages_of() {
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;
-    platforms) echo g++-mingw-w64-x86-64-posix lld-19 wine wine64 libboost1.81-dev ;;
+    platforms) echo g++-mingw-w64-x86-64-posix clang-19 lld-19 wine wine64 libboost1.81-dev ;;
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \
