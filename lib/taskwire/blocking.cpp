@@ -196,6 +196,10 @@ void consumer::resume(timeout within) const {
                    proto::subscription::aim::consume);
 }
 
+void consumer::set_prefetch(std::uint16_t count, timeout within) const {
+    state_->demand("the new prefetch", within, &consumer_core::set_prefetch, count);
+}
+
 void consumer::cancel(timeout within) const {
     state_->demand(spec::basic::cancel::name, within, &consumer_core::stop);
 }
@@ -218,7 +222,7 @@ struct client::state : detail::blocking_context {
         const shared_loop::wait waiting{loop};
         closing->wait_closed(0,
                              [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
-        waiting.until(blocking_call::deadline_in(call_timeout), /*is_stoppable=*/false);
+        waiting.until(detail::deadline_after(call_timeout), /*is_stoppable=*/false);
     }
     client_core& core() const { return *held.core(); }
 
@@ -228,6 +232,14 @@ struct client::state : detail::blocking_context {
             core().request(std::move(method), operation, done);
         };
         blocking_call{*this, within}.demand(spec::method_name(method.id), core(), start, take);
+    }
+    template <class Method>
+    reply<Method> request(const Method& method, timeout within) {
+        reply<Method> result;
+        request(proto::encode_method(method), within, [&](const proto::event::reply* answer) {
+            result = detail::reply_of<Method>::read(*answer, core().queue().records().names);
+        });
+        return result;
     }
     template <class Method>
     settle_result settle(delivery_id which, const Method& method) {
@@ -256,8 +268,8 @@ client::client(const client_options& options, const timing& times)
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
                     [&](const failure& what) { fault = what; }))
-        fault = detail::explained(errc::request_timed_out,
-                                  call.waited_for("a connection") + ": " + *last_fault);
+        fault = detail::failure_with(errc::request_timed_out,
+                                     call.waited_for("a connection") + ": " + *last_fault);
     if (fault)
         throw error{fault};
     state_->is_open = true;
@@ -270,12 +282,13 @@ std::string client::reply_to(proto::encoded_method method, timeout within) const
     return arguments;
 }
 
+owned<spec::queue::declare_ok> client::request(const spec::queue::declare& method,
+                                               timeout within) const {
+    return state_->request(method, within);
+}
+
 got client::request(const spec::basic::get& method, timeout within) const {
-    got result;
-    state_->request(proto::encode_method(method), within, [&](const proto::event::reply* answer) {
-        result = detail::reply_of<spec::basic::get>::read(*answer);
-    });
-    return result;
+    return state_->request(method, within);
 }
 
 settle_result client::ack(delivery_id which) const {
@@ -322,6 +335,20 @@ void client::update_secret(std::string_view new_secret, std::string_view reason,
         });
 }
 
+std::string client::queue_name(std::string_view declared) const {
+    auto& core = state_->core();
+    std::string name;
+    blocking_call{*state_}.demand(
+        "a queue's name", core, [&](operation_id, auto done) { core.queue_name(declared, done); },
+        [&](std::string present) { name = std::move(present); });
+    return name;
+}
+
+counters client::read_counters() const {
+    const blocking_call call{*state_};
+    return state_->core().read_counters();
+}
+
 void client::request_stop() const {
     std::optional<shared_loop::visit> locked;
     if (!state_->loop.is_inside())
@@ -340,7 +367,7 @@ void client::stop_on_signals(std::initializer_list<int> signals) const {
     for (const int each : signals) {
         caught->add(each);
 #if !defined(_WIN32) // with Asio's flags a read or write of the work in hand would fail
-        struct sigaction action {};
+        struct sigaction action{};
         ::sigaction(each, nullptr, &action);
         action.sa_flags |= SA_RESTART;
         ::sigaction(each, &action, nullptr);

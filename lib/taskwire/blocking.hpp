@@ -12,6 +12,7 @@
 
 #include <taskwire/client_options.hpp>
 #include <taskwire/consumer_options.hpp>
+#include <taskwire/counters.hpp>
 #include <taskwire/message.hpp>
 #include <taskwire/owned.hpp>
 #include <taskwire/publish_outcome.hpp>
@@ -110,6 +111,8 @@ class consumer {
     /// Takes no more deliveries until `resume`; those that have come can be taken and settled.
     void pause(timeout within = {}) const;
     void resume(timeout within = {}) const;
+    /// Replaces `prefetch_count`, also on later connections.
+    void set_prefetch(std::uint16_t count, timeout within = {}) const;
     /// Ends deliveries; after those that have come, `next` throws errc::cancelled.
     void cancel(timeout within = {}) const;
     /// Closes the channel; unacknowledged deliveries go back to the queue.
@@ -147,6 +150,9 @@ class client {
             return owned<Reply>{reply_to(proto::encode_method(method), within)};
         }(typename Method::replies{});
     }
+    /// The name in this reply outlives it: see `connect_options::queue_names_kept`.
+    owned<spec::queue::declare_ok> request(const spec::queue::declare& method,
+                                           timeout within = {}) const;
     /// Takes one message, to be settled by this client's `ack`, `nack` or `reject`.
     [[nodiscard]] got request(const spec::basic::get& method, timeout within = {}) const;
     settle_result ack(delivery_id which) const;
@@ -162,6 +168,10 @@ class client {
     /// Replaces the secret of this connection, and of later logins, before it expires.
     void update_secret(std::string_view new_secret, std::string_view reason,
                        timeout within = {}) const;
+
+    /// The present name of a server-named queue, which gets another on each connection.
+    [[nodiscard]] std::string queue_name(std::string_view declared) const;
+    [[nodiscard]] counters read_counters() const;
 
     /// Makes `next` and `next_within` of all its consumers return nothing, from now on. All else
     /// goes on, so work in hand can be finished and acknowledged. Not for signal handlers.

@@ -6,6 +6,7 @@
 #include <asio/detached.hpp>
 #include <asio/io_context.hpp>
 
+#include <taskwire/blocking.hpp>
 #include <taskwire/channel.hpp>
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>

@@ -20,7 +20,7 @@ struct with_queue {
     got get() const { return client.request(spec::basic::get{.queue = queue}); }
 
     blocking::client client{broker_options()};
-    std::string queue{client.request(spec::queue::declare{.exclusive = true})->queue};
+    std::string_view queue{client.request(spec::queue::declare{.exclusive = true})->queue};
     blocking::publisher publisher = client.open_publisher();
 };
 
@@ -62,6 +62,7 @@ TEST_CASE_FIXTURE(with_queue, "four threads publish and four consume: each messa
         all.merge(consuming[i].get());
     }
     CHECK(all.size() == 4 * share);
+    CHECK(client.read_counters().confirmed == 4 * share);
     consumer.close();
     CHECK(get().empty);
 }
@@ -98,7 +99,8 @@ TEST_CASE_FIXTURE(with_queue, "a body that no socket takes at once is got, reque
 }
 
 TEST_CASE_FIXTURE(with_queue, "a consumer pauses, resumes, settles many and is cancelled") {
-    const auto consumer = client.open_consumer(queue, {.prefetch_count = 2});
+    const auto consumer = client.open_consumer(queue);
+    consumer.set_prefetch(2);
     consumer.pause();
     put("a");
     put("b");

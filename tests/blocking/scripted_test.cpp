@@ -226,6 +226,25 @@ TEST_CASE("the connection is restored while the program makes no call") {
     CHECK(with.far.expect<basic::reject>()->requeue);
 }
 
+TEST_CASE("a server-named queue tells its present name") {
+    played with;
+    const auto name_it = [&](std::string_view name) {
+        const auto channel = with.far.open_channel();
+        with.far.expect<spec::queue::declare>();
+        with.far.send(channel, spec::queue::declare_ok{name});
+    };
+    auto declaring = aside([&] { with.near->request(spec::queue::declare{.exclusive = true}); });
+    name_it("first");
+    declaring.get();
+    with.far.reset();
+    with.accept();
+    name_it("second");
+    const auto end = std::chrono::steady_clock::now() + 20s;
+    while (with.near->read_counters().reconnects == 0 && std::chrono::steady_clock::now() < end)
+        std::this_thread::yield();
+    CHECK(with.near->queue_name("first") == "second");
+}
+
 TEST_CASE("the connection is served while calls never have to wait") {
     played with{{.linger = 200ms}};
     const std::jthread busy{[&](const std::stop_token& stop) {
@@ -282,7 +301,7 @@ TEST_CASE("the program's own signals end no call") {
 TEST_CASE("a signal that stops lets the program's system calls go on") {
     const played with;
     with.near->stop_on_signals({SIGTERM});
-    struct sigaction action {};
+    struct sigaction action{};
     ::sigaction(SIGTERM, nullptr, &action);
     CHECK((action.sa_flags & SA_RESTART) != 0);
 }

@@ -20,12 +20,6 @@ struct blocking_context {
     std::chrono::milliseconds call_timeout;
 };
 
-/// A failure of ours, with a text.
-inline failure explained(std::error_code code, std::string text) {
-    return {code,
-            std::make_shared<const close_reason>(close_reason{code, std::move(text), false, {}})};
-}
-
 /// One call of a blocking handle: it holds the lock, and turns a core's operation into a wait.
 class blocking_call : public shared_loop::visit {
   public:
@@ -47,7 +41,7 @@ class blocking_call : public shared_loop::visit {
             take(std::forward<decltype(results)>(results)...);
             is_done = true;
         });
-        waiting.until(deadline_in(longest_), is_stoppable);
+        waiting.until(deadline_after(longest_), is_stoppable);
         if (is_done)
             return true;
         core.cancel(ticket.operation);
@@ -65,7 +59,7 @@ class blocking_call : public shared_loop::visit {
                 take(std::forward<decltype(results)>(results)...);
         });
         if (!in_time)
-            throw error{explained(errc::request_timed_out, waited_for(awaited))};
+            throw error{failure_with(errc::request_timed_out, waited_for(awaited))};
         if (fault)
             throw error{fault};
     }
@@ -78,18 +72,12 @@ class blocking_call : public shared_loop::visit {
         return "waited " + std::to_string(longest_.count()) + " ms for " + std::string{awaited};
     }
 
-    static time_point deadline_in(std::chrono::milliseconds time) {
-        if (time > std::chrono::years{100}) // the clock's nanoseconds could overflow
-            return never;
-        return now() + std::max(time, std::chrono::milliseconds::zero());
-    }
-
   private:
     static shared_loop& from_outside(shared_loop& loop) {
         if (loop.is_inside()) [[unlikely]]
-            throw error{explained(make_error_code(std::errc::resource_deadlock_would_occur),
-                                  "a callback has called its own blocking client; leave that to "
-                                  "another thread")};
+            throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
+                                     "a callback has called its own blocking client; leave that to "
+                                     "another thread")};
         return loop;
     }
 
