@@ -43,7 +43,12 @@ endfunction()
 option(TASKWIRE_UNITY_TESTS "Compile the sources of a test program of the client together" OFF)
 set(CMAKE_UNITY_BUILD OFF) # folders that gain from it switch it on
 
-foreach(folder IN ITEMS support proto simulation captures codegen lib tools broker interop oracles
-        blocking released bench chaos package manual tidy mutations)
+if(TASKWIRE_LIBRARY_TESTS_ONLY)
+    set(folders support proto lib blocking)
+else()
+    set(folders support proto simulation captures codegen lib tools broker interop oracles
+        blocking released bench chaos package platforms manual tidy mutations)
+endif()
+foreach(folder IN LISTS folders)
     add_subdirectory(${folder})
 endforeach()

@@ -50,6 +50,7 @@ main() {
     done
     step packages
     "$root/tests/support/packages.sh" build broker tests packaging fuzz
+    [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || "$root/tests/support/packages.sh" platforms
     step_done "everything is installed"
     step build
     mkdir -p "$build"

@@ -41,11 +41,22 @@ struct boost_asio {};
 
 #if defined(TASKWIRE_BOOST_ASIO)
 using this_asio = boost_asio<BOOST_ASIO_VERSION>;
-/// What Asio's functions take by reference; it converts to a std::error_code.
+/// What Asio's functions and tokens know; it converts to a std::error_code.
 using asio_error = boost::system::error_code;
+using asio_exception = boost::system::system_error;
+/// Merely wrapped, a code of the system would equal none of `asio::error`.
+inline asio_error to_asio_error(std::error_code code) {
+    if (code.category() == std::system_category())
+        return {code.value(), boost::system::system_category()};
+    return code;
+}
 #else
 using this_asio = standalone_asio<ASIO_VERSION>;
 using asio_error = std::error_code;
+using asio_exception = std::system_error;
+inline asio_error to_asio_error(std::error_code code) {
+    return code;
+}
 #endif
 
 /// The archive holds a part of Asio, and defines this for that Asio alone: with other headers a

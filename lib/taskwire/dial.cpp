@@ -51,6 +51,10 @@ void dial_attempt::failed(const std::exception_ptr& thrown) const {
         std::rethrow_exception(thrown);
     } catch (const std::system_error& why) {
         failed(why.code(), why.code().message() == why.what() ? "" : why.what());
+#if defined(TASKWIRE_BOOST_ASIO)
+    } catch (const detail::asio_exception& why) {
+        failed(why.code());
+#endif
     } catch (...) {
         failed(errc::dial_failed, detail::what_of(thrown));
     }

@@ -38,7 +38,7 @@ class dial_attempt {
     /// it if the endpoint has `tls`, verified against the endpoint's name.
     template <class Protocol, class Executor>
     void connected(asio::basic_stream_socket<Protocol, Executor> socket) const {
-        std::error_code fault;
+        detail::asio_error fault;
         const auto native = socket.release(fault);
         if (fault)
             return failed(fault, "the socket cannot be taken over");

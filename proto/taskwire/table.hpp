@@ -199,7 +199,9 @@ class table_value {
     table_value(std::int32_t value);
     table_value(std::uint32_t value);
     table_value(std::int64_t value);
-    table_value(long long value) : table_value(std::int64_t{value}) {}
+    /// Whichever of `long` and `long long` is not std::int64_t.
+    table_value(std::conditional_t<std::is_same_v<long, std::int64_t>, long long, long> value)
+        : table_value(std::int64_t{value}) {}
     table_value(std::uint64_t value) = delete;
     table_value(float value);
     table_value(double value);

@@ -6,7 +6,11 @@
 #include <string_view>
 
 /// Always inlines a visitor: without this, GCC 12's code at -O2 is 2.4 times slower.
+#if defined(_MSC_VER)
+#define TASKWIRE_INLINE __forceinline
+#else
 #define TASKWIRE_INLINE __attribute__((always_inline)) inline
+#endif
 
 namespace taskwire {
 

@@ -1,5 +1,3 @@
-#include <unistd.h>
-
 #include <thread>
 
 #include "server.hpp"
@@ -204,7 +202,7 @@ TEST_CASE("the last handle waits for outcomes, then closes in good order") {
 
 TEST_CASE("the last handle gives up on a silent broker") {
     played with{{.call_timeout = 3s}};
-    with.near->stop_on_signals({SIGUSR1});
+    with.near->stop_on_signals({SIGINT});
     blocking::batch{with.open_publisher({.confirm_timeout = 1h})}.publish({}, {}, "last");
     with.near.reset();
     CHECK(with.far.expect_message().body == "last");
@@ -269,13 +267,13 @@ TEST_CASE("a stop ends the wait for deliveries, and nothing else") {
         with.near->request_stop();
     }
     SUBCASE("by a signal") {
-        with.near->stop_on_signals({SIGUSR1});
-        ::kill(::getpid(), SIGUSR1);
+        with.near->stop_on_signals({SIGINT});
+        std::raise(SIGINT);
     }
     CHECK(waiting.wait_for(20s) == std::future_status::ready);
     CHECK(!waiting.get());
     CHECK(with.near->stop_requested());
-    CHECK((std::signal(SIGUSR1, SIG_DFL) == SIG_DFL));
+    CHECK((std::signal(SIGINT, SIG_DFL) == SIG_DFL));
     with.deliver(2, "not taken");
     with.far.send(2, basic::ack{1});
     CHECK(publishing.get().confirmed());
@@ -284,6 +282,7 @@ TEST_CASE("a stop ends the wait for deliveries, and nothing else") {
     CHECK(with.far.expect<basic::ack>()->delivery_tag == 1);
 }
 
+#if defined(__linux__)
 TEST_CASE("the program's own signals end no call") {
     played with;
     const auto publisher = with.open_publisher();
@@ -297,7 +296,6 @@ TEST_CASE("the program's own signals end no call") {
     with.far.send(1, basic::ack{1});
 }
 
-#if defined(__linux__)
 TEST_CASE("a signal that stops lets the program's system calls go on") {
     const played with;
     with.near->stop_on_signals({SIGTERM});

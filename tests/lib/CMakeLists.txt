@@ -42,6 +42,9 @@ target_link_libraries(client_test PRIVATE taskwire_test_main taskwire_scripted_s
 # GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
 target_compile_options(client_test PRIVATE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+if(MINGW) # an object file has no room for the names of all
+    set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
+endif()
 
 # One ctest entry per suite; a suite that is empty, because it was renamed, is a failure too.
 foreach(suite IN ITEMS cancel channel client connect consumer login loss publisher refusal tls token
@@ -52,6 +55,10 @@ foreach(suite IN ITEMS cancel channel client connect consumer login loss publish
         ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${CMAKE_BINARY_DIR}/certificates
         FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 120)
 endforeach()
+
+if(TASKWIRE_LIBRARY_TESTS_ONLY)
+    return()
+endif()
 
 # Hostile servers. The test counts memory, so it replaces operator new.
 add_executable(hostile_test

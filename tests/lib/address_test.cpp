@@ -16,9 +16,11 @@ using namespace taskwire::test;
 
 namespace {
 
+#if defined(__linux__)
 auto thread_count() {
     return std::distance(std::filesystem::directory_iterator{"/proc/self/task"}, {});
 }
+#endif
 
 asio::ip::tcp::endpoint address_of(const server& which) {
     return {asio::ip::address_v4::loopback(), which.port()};
@@ -30,6 +32,7 @@ connect_options options_for_both(const server& first, const server& second) {
     return result;
 }
 
+#if defined(__linux__)
 /// While it exists no thread can start: its stack would need the whole address space.
 class no_further_thread {
   public:
@@ -51,6 +54,7 @@ class no_further_thread {
   private:
     pthread_attr_t normal_{};
 };
+#endif
 
 struct attempt_result {
     std::error_code fault;
@@ -102,7 +106,7 @@ TEST_SUITE("connect") {
             known = {address_of(gone), address_of(gone_too)};
         }
         const auto refused = connect_to_one_of(known, options_for(1));
-        CHECK(refused.fault == asio::error::connection_refused);
+        CHECK(refused.fault == make_error_code(asio::error::connection_refused));
         CHECK(refused.untried.empty());
         const server last;
         known.push_back(address_of(last));
@@ -182,13 +186,14 @@ TEST_SUITE("connect") {
         CHECK(client.ended());
     }
 
+#if defined(__linux__)
     TEST_CASE("a name is an error when there is no thread to resolve it") {
         client_thread client;
         const no_further_thread none;
         auto options = options_for(1);
         options.endpoints[0].host = "localhost";
         CHECK(failure_of(connection::connect(client.executor(), options, use_future)).code() ==
-              asio::error::try_again);
+              make_error_code(asio::error::try_again));
     }
 
     TEST_CASE("a numeric address takes no thread") {
@@ -201,4 +206,5 @@ TEST_SUITE("connect") {
         const auto near = take(std::move(opening));
         CHECK(thread_count() == before);
     }
+#endif
 }

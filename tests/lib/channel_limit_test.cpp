@@ -38,7 +38,7 @@ TEST_SUITE("channel") {
         SUBCASE("nobody waits any more") {
             asio::post(with.client.executor(),
                        [&] { signal.emit(asio::cancellation_type::terminal); });
-            expected = asio::error::operation_aborted;
+            expected = make_error_code(asio::error::operation_aborted);
         }
         SUBCASE("the connection ends") {
             with.far.hang_up();

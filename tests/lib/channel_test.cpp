@@ -312,7 +312,7 @@ TEST_SUITE("cancel") {
         auto far = listener.accept();
         far.expect_header();
         asio::post(client.executor(), [&] { signal.emit(asio::cancellation_type::terminal); });
-        CHECK(take(std::move(opening)) == asio::error::operation_aborted);
+        CHECK(take(std::move(opening)) == make_error_code(asio::error::operation_aborted));
         far.expect_eof();
         CHECK(client.ended());
     }
@@ -324,7 +324,7 @@ TEST_SUITE("cancel") {
             cancellable(signal, [&](auto token) { with.near.open_channel(std::move(token)); });
         with.far.expect<ch::open>();
         cancel(with, signal);
-        CHECK(take(std::move(opening)) == asio::error::operation_aborted);
+        CHECK(take(std::move(opening)) == make_error_code(asio::error::operation_aborted));
         with.far.send(1, ch::open_ok{});
         with.far.expect<ch::close>();
         with.far.send(1, ch::close_ok{});
@@ -340,7 +340,7 @@ TEST_SUITE("cancel") {
         with.far.expect<q::purge>();
         auto next = channel.request(q::purge{.queue = "b"}, use_future);
         cancel(with, signal);
-        CHECK(take(std::move(asking)) == asio::error::operation_aborted);
+        CHECK(take(std::move(asking)) == make_error_code(asio::error::operation_aborted));
         with.far.send(1, q::purge_ok{1});
         CHECK(with.far.expect<q::purge>()->queue == "b");
         with.far.send(1, q::purge_ok{2});
@@ -355,7 +355,7 @@ TEST_SUITE("cancel") {
             signal, [&](auto token) { channel.request(b::get{.queue = "q"}, std::move(token)); });
         with.far.expect<b::get>();
         cancel(with, signal);
-        CHECK(take(std::move(getting)) == asio::error::operation_aborted);
+        CHECK(take(std::move(getting)) == make_error_code(asio::error::operation_aborted));
         with.far.send_message(1, b::get_ok{5, false, "", "q", 0}, {}, "body");
         const auto back = with.far.expect<b::nack>();
         CHECK(back->delivery_tag == 5);
@@ -372,7 +372,7 @@ TEST_SUITE("cancel") {
                 cancellable(signal, [&](auto token) { channel.close(std::move(token)); });
             with.far.expect<ch::close>();
             cancel(with, signal);
-            CHECK(take(std::move(closing)) == asio::error::operation_aborted);
+            CHECK(take(std::move(closing)) == make_error_code(asio::error::operation_aborted));
             auto hearing = channel.close(use_future);
             with.far.send(1, ch::close_ok{});
             take(std::move(hearing));
@@ -382,7 +382,7 @@ TEST_SUITE("cancel") {
             auto closing =
                 cancellable(signal, [&](auto token) { with.near.close(std::move(token)); });
             cancel(with, signal);
-            CHECK(take(std::move(closing)) == asio::error::operation_aborted);
+            CHECK(take(std::move(closing)) == make_error_code(asio::error::operation_aborted));
             with.far.expect_goodbye();
             CHECK(with.client.ended());
         }

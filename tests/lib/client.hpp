@@ -14,6 +14,10 @@
 
 #include "server.hpp"
 
+// Windows defines them.
+#undef near
+#undef far
+
 namespace taskwire::test {
 
 using asio::use_future;

@@ -55,7 +55,7 @@ TEST_SUITE("client") {
             restored = 0;
         }
         asio::post(with.runner.executor(), [&] { signal.emit(asio::cancellation_type::terminal); });
-        CHECK(take(ended.get_future()) == asio::error::operation_aborted);
+        CHECK(take(ended.get_future()) == make_error_code(asio::error::operation_aborted));
         CHECK(with.far.expect<ch::close>().channel == 2);
         with.lose_and_reconnect();
         if (restored != 0) {

@@ -119,7 +119,8 @@ TEST_SUITE("client") {
                    }));
         with.far.expect_message();
         asio::post(with.runner.executor(), [&] { signal.emit(asio::cancellation_type::terminal); });
-        CHECK(take(cancelled.get_future()).code() == asio::error::operation_aborted);
+        CHECK(take(cancelled.get_future()).code() ==
+              make_error_code(asio::error::operation_aborted));
         with.lose();
         auto waits = with.publish(to, "waits"); // behind the one that was sent
         with.reconnect();

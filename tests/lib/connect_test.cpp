@@ -1,12 +1,9 @@
 #include <doctest/doctest.h>
 
-#include <fcntl.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include <asio/error.hpp>
 
 #include "client.hpp"
+#include "sockets.hpp"
 
 using namespace taskwire;
 using namespace taskwire::test;
@@ -30,9 +27,9 @@ TEST_SUITE("connect") {
         client_thread client;
         const auto what =
             failure_of(connection::connect(client.executor(), options_for(port), use_future));
-        CHECK(what.code() == asio::error::connection_refused);
+        CHECK(what.code() == make_error_code(asio::error::connection_refused));
         CHECK(std::string{what.what()} ==
-              "Connection refused: cannot connect to 127.0.0.1:" + std::to_string(port));
+              what.code().message() + ": cannot connect to 127.0.0.1:" + std::to_string(port));
         CHECK(client.ended());
     }
 
@@ -85,7 +82,7 @@ TEST_SUITE("connect") {
         auto options = options_for(1);
         options.endpoints.clear();
         CHECK(failure_of(connection::connect(client.executor(), options, use_future)).code() ==
-              asio::error::invalid_argument);
+              make_error_code(asio::error::invalid_argument));
         CHECK(client.ended());
     }
 
@@ -234,7 +231,7 @@ TEST_SUITE("connect") {
                 server.sin_family != AF_INET || ntohs(server.sin_port) != with.listener.port())
                 continue;
             ++found;
-            CHECK((::fcntl(descriptor, F_GETFD) & FD_CLOEXEC) != 0);
+            CHECK(!sockets::is_inherited(descriptor));
         }
         CHECK(found == 1);
     }

@@ -264,7 +264,7 @@ TEST_SUITE("consumer") {
             signal.slot(), [=](std::error_code what, delivery) { done->set_value(what); }));
         auto second = with.from.next(use_future);
         asio::post(with.client.executor(), [&] { signal.emit(asio::cancellation_type::terminal); });
-        CHECK(take(done->get_future()) == asio::error::operation_aborted);
+        CHECK(take(done->get_future()) == make_error_code(asio::error::operation_aborted));
         with.deliver(1, "x");
         CHECK(take(std::move(second)).body() == "x");
     }
@@ -313,7 +313,7 @@ TEST_SUITE("consumer") {
         with.far.send(1, b::qos_ok{});
         with.far.expect<b::consume>();
         asio::post(with.client.executor(), [&] { signal.emit(asio::cancellation_type::terminal); });
-        CHECK(take(done->get_future()) == asio::error::operation_aborted);
+        CHECK(take(done->get_future()) == make_error_code(asio::error::operation_aborted));
         CHECK(with.far.expect<ch::close>().channel == 1);
     }
 

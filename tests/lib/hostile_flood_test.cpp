@@ -165,7 +165,7 @@ TEST_SUITE("hostile-flood") {
         std::function<void()> wait_and_give_up = [&] {
             with.from.next(asio::bind_cancellation_slot(
                 signal.slot(), [&](std::error_code what, const delivery&) {
-                    if (what != asio::error::operation_aborted || --left == 0)
+                    if (what != make_error_code(asio::error::operation_aborted) || --left == 0)
                         ended.set_value();
                     else
                         wait_and_give_up();

@@ -332,10 +332,10 @@ TEST_SUITE("publisher") {
         });
         const auto sent = take(first_done->get_future());
         CHECK(sent.what() == kind::unknown);
-        CHECK(sent.code() == asio::error::operation_aborted);
+        CHECK(sent.code() == make_error_code(asio::error::operation_aborted));
         const auto unsent = take(third_done->get_future());
         CHECK(unsent.what() == kind::refused);
-        CHECK(unsent.code() == asio::error::operation_aborted);
+        CHECK(unsent.code() == make_error_code(asio::error::operation_aborted));
         auto four = with.publish("four");
         with.far.send(1, b::ack{2, true});
         with.expect("four");

@@ -1,12 +1,5 @@
 #include "server.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <sys/time.h>
-#include <unistd.h>
-
 #include <openssl/ssl.h>
 
 #include <array>
@@ -14,6 +7,7 @@
 
 #include <taskwire/table.hpp>
 
+#include "sockets.hpp"
 #include "tls_identity.hpp"
 
 namespace taskwire::test {
@@ -35,8 +29,7 @@ sockaddr_in loopback(std::uint16_t port) {
 }
 
 bool readable(int socket, int within_ms = patience_ms) {
-    pollfd what{socket, POLLIN, 0};
-    return ::poll(&what, 1, within_ms) == 1;
+    return sockets::await(socket, POLLIN, within_ms);
 }
 
 } // namespace
@@ -69,7 +62,7 @@ std::string to_bytes(std::uint16_t channel, const spec::basic::properties& prope
 }
 
 server::server(int backlog) {
-    socket_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    socket_ = sockets::open();
     check(socket_);
     auto address = loopback(0);
     auto* generic = reinterpret_cast<sockaddr*>(&address);
@@ -81,13 +74,13 @@ server::server(int backlog) {
 }
 
 server::~server() {
-    ::close(socket_);
+    sockets::close(socket_);
 }
 
 peer server::accept() {
     if (!readable(socket_))
         throw unexpected{"nobody connects"};
-    const int accepted = ::accept4(socket_, nullptr, nullptr, SOCK_CLOEXEC);
+    const int accepted = sockets::accept(socket_);
     check(accepted);
     return peer{accepted};
 }
@@ -100,21 +93,20 @@ std::vector<peer> server::fill_queue() const {
     constexpr int more_than_any_backlog_of_zero = 4;
     std::vector<peer> crowd;
     for (int i = 0; i < more_than_any_backlog_of_zero; ++i) {
-        const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        const int socket = sockets::open();
         check(socket);
+        sockets::never_block(socket);
         crowd.emplace_back(socket);
         const auto address = loopback(port_);
         ::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address);
-        pollfd what{socket, POLLOUT, 0};
-        if (::poll(&what, 1, 100) == 0)
+        if (!sockets::await(socket, POLLOUT, 100))
             break; // ignored
     }
     return crowd;
 }
 
 bool peer::secure(const tls_identity& as) {
-    const timeval patience{patience_ms / 1000, 0};
-    check(::setsockopt(socket_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience));
+    check(sockets::set(socket_, SO_RCVTIMEO, sockets::timeout(patience_ms / 1'000)));
     tls_ = SSL_new(as.native());
     SSL_set_fd(tls_, socket_);
     return SSL_accept(tls_) == 1;
@@ -135,7 +127,7 @@ bool peer::read_more() {
         throw unexpected{"the client says nothing"};
     std::array<char, 65'536> bytes;
     const auto size = tls_ != nullptr ? SSL_read(tls_, bytes.data(), static_cast<int>(bytes.size()))
-                                      : ::recv(socket_, bytes.data(), bytes.size(), 0);
+                                      : ::recv(socket_, bytes.data(), sizeof bytes, 0);
     if (size <= 0)
         return false; // a reset also ends the connection
     input_.append(bytes.data(), static_cast<std::size_t>(size));
@@ -148,16 +140,17 @@ peer::peer(int socket) : socket_(socket) {
 }
 
 void peer::let_writes_wait(std::chrono::seconds longest) {
-    const timeval patience{longest.count(), 0};
-    check(::setsockopt(socket_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience));
+    check(sockets::set(socket_, SO_SNDTIMEO, sockets::timeout(static_cast<int>(longest.count()))));
 }
 
 bool peer::send_bytes(std::string_view bytes) {
     while (!bytes.empty()) {
-        const auto size = tls_ != nullptr
-                              ? SSL_write(tls_, bytes.data(), static_cast<int>(bytes.size()))
-                              : ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-        if (size < 0 && errno == EAGAIN)
+        const auto size =
+            tls_ != nullptr
+                ? SSL_write(tls_, bytes.data(), static_cast<int>(bytes.size()))
+                : ::send(socket_, bytes.data(), static_cast<sockets::length>(bytes.size()),
+                         sockets::no_signal);
+        if (size < 0 && sockets::has_timed_out())
             throw unexpected{"the client neither reads nor hangs up"};
         if (size <= 0)
             return false;
@@ -178,19 +171,18 @@ std::size_t peer::flood(std::string_view bytes) {
 }
 
 bool peer::is_left_within(std::chrono::milliseconds time) const {
-    pollfd what{socket_, POLLRDHUP, 0};
-    return ::poll(&what, 1, static_cast<int>(time.count())) == 1;
+    return sockets::await(socket_, sockets::hang_up, static_cast<int>(time.count()));
 }
 
 void peer::hang_up() {
     SSL_free(std::exchange(tls_, nullptr));
     if (socket_ >= 0)
-        ::close(std::exchange(socket_, -1));
+        sockets::close(std::exchange(socket_, -1));
 }
 
 void peer::reset() {
     const linger abrupt{1, 0};
-    ::setsockopt(socket_, SOL_SOCKET, SO_LINGER, &abrupt, sizeof abrupt);
+    sockets::set(socket_, SO_LINGER, abrupt);
     hang_up();
 }
 

@@ -139,6 +139,7 @@ TEST_SUITE("tls") {
         CHECK(!try_to_connect(tls_identity{}, options).code);
     }
 
+#if defined(__linux__)
     TEST_CASE("without a file of authorities the system's count") {
         auto options = secure_options(0);
         options.tls.ca_file.clear();
@@ -150,6 +151,7 @@ TEST_SUITE("tls") {
         CHECK(try_to_connect(tls_identity{}, options).code == errc::certificate_untrusted);
         ::unsetenv("SSL_CERT_FILE");
     }
+#endif
 
     TEST_CASE("a wildcard stands for a whole label or for nothing") {
         auto options = secure_options(0);
@@ -220,7 +222,9 @@ TEST_SUITE("tls") {
                                             "from '" +
                                             key + "'";
         const row rows[] = {
-            {"no file", {.ca_file = "/nowhere/ca.pem"}, "'/nowhere/ca.pem': No such file"},
+            {"no file",
+             {.ca_file = "nowhere.pem"},
+             "'nowhere.pem': " + std::system_category().message(ENOENT)},
             {"no certificates", {.ca_file = key}, "cannot read certificates from '" + key + "'"},
             {"no list", {.crl_file = cert}, "cannot read revoked certificates from '" + cert + "'"},
             {"no certificate", {.certificate_file = key}, "cannot read our certificate from"},

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <stdexcept>
 
-#include <netdb.h>
-
 #include <openssl/ssl.h>
+
+#include "sockets.hpp"
 
 namespace taskwire::test {
 namespace {
@@ -37,7 +37,9 @@ bool is_known_host(const char* name) {
 }
 
 tls_identity::tls_identity(const std::string& name) : context_(SSL_CTX_new(TLS_server_method())) {
+#if !defined(_WIN32)
     std::signal(SIGPIPE, SIG_IGN); // OpenSSL writes to sockets with write()
+#endif
     check(SSL_CTX_use_certificate_file(context_, certificate_path(name + ".pem").c_str(),
                                        SSL_FILETYPE_PEM));
     check(SSL_CTX_use_PrivateKey_file(context_, certificate_path(name + ".key").c_str(),

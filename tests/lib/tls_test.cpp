@@ -122,7 +122,7 @@ TEST_SUITE("tls") {
                                 }));
         auto far = silent.accept();
         asio::post(client.io, [&] { stop.emit(asio::cancellation_type::terminal); });
-        CHECK(take(ended.get_future()) == asio::error::operation_aborted);
+        CHECK(take(ended.get_future()) == make_error_code(asio::error::operation_aborted));
         CHECK(client.ended());
     }
 

@@ -8,7 +8,6 @@
 #include <asio/bind_executor.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/experimental/as_tuple.hpp>
 #include <asio/experimental/awaitable_operators.hpp>
 #include <asio/io_context.hpp>
 #include <asio/redirect_error.hpp>
@@ -24,6 +23,14 @@
 #include "publishing.hpp"
 
 /// Every kind of completion token, and many threads.
+#if __has_include(<asio/as_tuple.hpp>)
+#include <asio/as_tuple.hpp>
+using asio::as_tuple;
+#else
+#include <asio/experimental/as_tuple.hpp>
+using asio::experimental::as_tuple;
+#endif
+
 using namespace taskwire;
 using namespace taskwire::test;
 using namespace asio::experimental::awaitable_operators;
@@ -57,6 +64,17 @@ awaitable<connection> connect(std::uint16_t port) {
 } // namespace
 
 TEST_SUITE("token") {
+    TEST_CASE("a code of the system equals Asio's name for it") {
+        asio::io_context io;
+        bool is_refused = false;
+        connection::connect(io.get_executor(), options_for(server{}.port()),
+                            [&](auto fault, const connection&) {
+                                is_refused = fault == asio::error::connection_refused;
+                            });
+        io.run();
+        CHECK(is_refused);
+    }
+
     TEST_CASE("use_awaitable, as_tuple, redirect_error, detached") {
         const obedient broker;
         run(
@@ -65,11 +83,11 @@ TEST_SUITE("token") {
                 const auto channel = co_await on.open_channel();
                 const auto declared = co_await channel.request(q::declare{.queue = "q"});
                 CHECK(declared->queue == "q");
-                std::error_code fault;
+                taskwire::detail::asio_error fault;
                 co_await channel.close(asio::redirect_error(asio::use_awaitable, fault));
                 CHECK(!fault);
                 const auto [late, nothing] = co_await channel.request(
-                    q::declare{.queue = "q"}, asio::experimental::as_tuple(asio::use_awaitable));
+                    q::declare{.queue = "q"}, as_tuple(asio::use_awaitable));
                 CHECK(late == errc::channel_closed);
                 CHECK(nothing->queue.empty());
                 bool thrown = false;

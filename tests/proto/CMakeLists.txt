@@ -27,8 +27,8 @@ taskwire_proto_test(window publish_window_test.cpp publish_loss_test.cpp
 taskwire_proto_test(walk walk_test.cpp)
 taskwire_proto_test(allocation allocation_test.cpp ../support/allocations.cpp)
 
-# Sanitizers bring symbols of their own.
-if(NOT TASKWIRE_SANITIZE)
+# Sanitizers and Windows bring symbols of their own.
+if(NOT TASKWIRE_SANITIZE AND NOT WIN32)
     add_test(NAME proto-boundary COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/boundary_test.sh
         $<TARGET_FILE:taskwire_proto> ${CMAKE_NM})
 endif()

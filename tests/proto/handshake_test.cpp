@@ -185,7 +185,8 @@ TEST_CASE("a refused login that the server does not tell: it drops the connectio
     login({}, true)
         .expect("0 connection.start-ok ...")
         .client([](world& w) { w.lose(); })
-        .event("closed the connection was lost 'Connection reset by peer'")
+        .event("closed the connection was lost '" +
+               make_error_code(std::errc::connection_reset).message() + "'")
         .replay();
 }
 

@@ -15,6 +15,12 @@ std::atomic<std::ptrdiff_t> in_use{0}; ///< as malloc rounds it, since a peak_gr
 std::atomic<std::ptrdiff_t> peak{0};
 std::atomic<std::size_t> size_max{static_cast<std::size_t>(-1)};
 
+#if defined(_WIN32)
+std::size_t malloc_usable_size(void* place) {
+    return _msize(place);
+}
+#endif
+
 void* allocate_or_null(std::size_t size) noexcept {
     ++count;
     total += size;

@@ -62,7 +62,8 @@ void client_core::start(operation_id operation, close_callback opened) {
     opened_.add(operation, std::move(opened));
     lost_at_ = now();
     if (options_.connect.endpoints.empty()) {
-        const close_reason why{asio::error::invalid_argument, "no endpoint is given", false, {}};
+        const close_reason why{
+            make_error_code(asio::error::invalid_argument), "no endpoint is given", false, {}};
         return on_action(recovery_action::give_up{why});
     }
     drive(recovery_event::start{});
@@ -386,7 +387,7 @@ void client_core::cancel(operation_id operation) {
                 auto opened = std::move(each.opened);
                 const auto core = each.core;
                 core->release({}); // this removes it from the members
-                opened({asio::error::operation_aborted}, nullptr);
+                opened({make_error_code(asio::error::operation_aborted)}, nullptr);
                 return true;
             }
         return false;

@@ -7,9 +7,14 @@
 namespace taskwire::detail {
 
 time_point coarse_now() {
+#if defined(__linux__)
     std::timespec now{};
     clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
     return time_point{std::chrono::seconds{now.tv_sec} + std::chrono::nanoseconds{now.tv_nsec}};
+#else
+    using tick = std::chrono::duration<std::int64_t, std::ratio<1, 250>>; // as Debian's kernel has
+    return std::chrono::floor<tick>(now());
+#endif
 }
 
 time_point deadline_after(std::chrono::milliseconds time) {

@@ -1,6 +1,8 @@
 #include <taskwire/detail/connector.hpp>
 
+#if !defined(_WIN32)
 #include <fcntl.h>
+#endif
 
 #include <algorithm>
 #include <cassert>
@@ -17,7 +19,12 @@ namespace {
 
 /// A program that this one starts would keep the connection open after our end.
 void keep_from_children(tcp_socket& socket) {
+#if defined(_WIN32)
+    const SOCKET native = socket.native_handle();
+    ::SetHandleInformation(reinterpret_cast<HANDLE>(native), HANDLE_FLAG_INHERIT, 0);
+#else
     ::fcntl(socket.native_handle(), F_SETFD, FD_CLOEXEC);
+#endif
 }
 
 } // namespace
@@ -38,7 +45,7 @@ void connector::start(addresses known) {
     if (dial_)
         return dial();
     addresses_ = std::move(known);
-    std::error_code is_name;
+    asio_error is_name;
     const auto numeric = asio::ip::make_address(where_.host, is_name);
     if (addresses_.empty() && !is_name)
         addresses_.emplace_back(numeric, where_.port);
@@ -109,7 +116,7 @@ void connector::resolve() {
         };
     try {
         resolver_.async_resolve(where_.host, std::to_string(where_.port), std::move(on_resolved));
-    } catch (const std::system_error& why) { // there is no thread to be had for it
+    } catch (const asio_exception& why) { // there is no thread to be had for it
         asio::post(strand_, [self = shared_from_this(), fault = why.code()] {
             if (self->done_)
                 self->fail(fault);
@@ -140,7 +147,7 @@ void connector::connect_next() {
 
 void connector::on_connected(std::size_t which, std::error_code fault) {
     if (fault) {
-        std::error_code ignored;
+        asio_error ignored;
         attempts_[which].close(ignored);
         if (attempts_.size() < addresses_.size())
             return connect_next();
@@ -160,7 +167,7 @@ void connector::on_connected(std::size_t which, std::error_code fault) {
 }
 
 void connector::use(tcp_socket connected) {
-    std::error_code ignored; // the connection also works with Nagle's delay
+    asio_error ignored; // the connection also works with Nagle's delay
     connected.set_option(asio::ip::tcp::no_delay{true}, ignored);
     if (where_.tls)
         secure(std::move(connected));
@@ -204,7 +211,7 @@ void connector::on_timeout() {
     if (stage_ == stage::connecting && attempts_.size() < addresses_.size())
         return connect_next();
     if (stage_ != stage::securing)
-        return fail(asio::error::timed_out);
+        return fail(make_error_code(asio::error::timed_out));
     finish({errc::handshake_timed_out, to_string(where_) + " did not finish the TLS handshake"},
            stream{strand_});
 }

@@ -41,7 +41,7 @@ const char* handler_pool::refusal() const {
 
 void handler_pool::start(operation_id operation, close_callback done) {
     if (const char* why = refusal())
-        return done(failure_with(asio::error::invalid_argument, why));
+        return done(failure_with(make_error_code(asio::error::invalid_argument), why));
     operation_ = operation;
     done_ = std::move(done);
     consumer().run_by(weak_from_this());
@@ -96,7 +96,7 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
             warn("the caller cannot be told: " + describe(fault));
     }
     if (requeue && !is_draining_) {
-        std::error_code cut_short;
+        asio_error cut_short;
         mine.pause.expires_at(deadline_after(options_.requeue_pause));
         co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
     }

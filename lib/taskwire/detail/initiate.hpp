@@ -46,8 +46,8 @@ template <class Token>
 inline constexpr bool is_with_reason<with_reason_t<Token>> = true;
 
 template <class Token>
-using error_argument = std::conditional_t<is_throwing<std::remove_cvref_t<Token>>,
-                                          std::exception_ptr, std::error_code>;
+using error_argument =
+    std::conditional_t<is_throwing<std::remove_cvref_t<Token>>, std::exception_ptr, asio_error>;
 
 template <class Error>
 Error to_argument(const failure& what) {
@@ -56,7 +56,7 @@ Error to_argument(const failure& what) {
     else if constexpr (std::same_as<Error, failure>)
         return what;
     else
-        return what.code;
+        return to_asio_error(what.code);
 }
 
 template <class Token>

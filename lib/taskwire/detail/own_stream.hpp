@@ -34,7 +34,7 @@ struct own_stream {
             given->async_write_some(pieces, at_home(std::move(done)));
         };
         close = [given] {
-            std::error_code ignored; // the connection is over, whatever the stream says
+            asio_error ignored; // the connection is over, whatever the stream says
             if constexpr (requires { given->lowest_layer(); })
                 given->lowest_layer().close(ignored);
             else

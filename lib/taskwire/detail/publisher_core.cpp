@@ -190,7 +190,7 @@ void publisher_core::release(std::shared_ptr<void> held) {
 void publisher_core::cancel(operation_id operation) {
     if (const auto found = cancellable_.find(operation); found != cancellable_.end()) {
         window_.cancel(found->second);
-        tell_outcomes(asio::error::operation_aborted, "no longer waited for",
+        tell_outcomes(make_error_code(asio::error::operation_aborted), "no longer waited for",
                       "cancelled before it was sent");
         return send_waiting();
     }

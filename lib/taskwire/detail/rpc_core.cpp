@@ -164,7 +164,7 @@ void rpc_core::expire() {
 
 void rpc_core::cancel(operation_id operation) {
     if (const auto found = cancellable_.find(operation); found != cancellable_.end())
-        complete(calls_.find(found->second), {asio::error::operation_aborted});
+        complete(calls_.find(found->second), {make_error_code(asio::error::operation_aborted)});
     else
         consumer_->cancel(operation);
 }

@@ -317,7 +317,7 @@ void session::cancel(operation_id operation) {
         if (each->second.operation == operation) {
             auto done = std::move(each->second.done);
             requests_.erase(each);
-            return done({asio::error::operation_aborted}, nullptr);
+            return done({make_error_code(asio::error::operation_aborted)}, nullptr);
         }
     if (!number_waiters_.cancel(operation))
         close_waiters_.cancel(operation);

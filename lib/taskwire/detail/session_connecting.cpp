@@ -8,7 +8,8 @@ namespace taskwire::detail {
 void session::start(operation_id operation, close_callback opened) {
     opened_.add(operation, std::move(opened));
     if (options_.endpoints.empty())
-        return give_up_connecting(asio::error::invalid_argument, "no endpoint is given");
+        return give_up_connecting(make_error_code(asio::error::invalid_argument),
+                                  "no endpoint is given");
     try_host({});
 }
 

@@ -18,7 +18,7 @@ class stream {
     /// A closed stream.
     explicit stream(const strand& executor) : transport_(tcp_socket{executor}) {}
     explicit stream(tcp_socket socket) : transport_(std::move(socket)) {
-        std::error_code ignored; // if this fails, `write_now` does nothing
+        asio_error ignored; // if this fails, `write_now` does nothing
         plain().non_blocking(true, ignored);
     }
     explicit stream(std::shared_ptr<tls_stream> secured) : transport_(std::move(secured)) {}
@@ -55,7 +55,7 @@ class stream {
         auto* socket = std::get_if<tcp_socket>(&transport_);
         if (socket == nullptr || !socket->non_blocking())
             return 0;
-        std::error_code fault;
+        asio_error fault;
         return pieces.size() == 1 ? socket->write_some(pieces.front(), fault)
                                   : socket->write_some(pieces, fault);
     }
@@ -70,7 +70,10 @@ class stream {
     }
 
     static void close(tcp_socket& socket) {
-        std::error_code ignored; // the connection is over, whatever the socket says
+        asio_error ignored; // the connection is over, whatever the socket says
+#if defined(_WIN32)         // under Wine a pending write outlasts the close
+        socket.cancel(ignored);
+#endif
         socket.shutdown(tcp_socket::shutdown_both, ignored);
         socket.close(ignored);
     }

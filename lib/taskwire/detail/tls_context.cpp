@@ -18,7 +18,7 @@ namespace {
 diagnosis refused(std::string text) {
     const auto last = ERR_peek_last_error();
     if (const auto first = ERR_peek_error(); ERR_SYSTEM_ERROR(first))
-        text += ": " + std::error_code{ERR_GET_REASON(first), std::generic_category()}.message();
+        text += ": " + std::error_code{ERR_GET_REASON(first), std::system_category()}.message();
     else if (const char* reason = ERR_reason_error_string(last); reason != nullptr)
         text += std::string{": "} + reason;
     ERR_clear_error();
@@ -42,6 +42,9 @@ int give_passphrase(char* to, int size, int, void* options) {
 /// another. Returns null if OpenSSL's own is there, or the user has chosen one: see openssl-env(7).
 /// Source of the places: Go, crypto/x509/root_linux.go.
 const char* find_foreign_store() {
+#if defined(_WIN32)
+    return nullptr; // any user may create these paths there
+#else
     constexpr std::array bundles{
         "/etc/ssl/certs/ca-certificates.crt",                // Debian, Alpine
         "/etc/pki/tls/certs/ca-bundle.crt",                  // Fedora
@@ -56,6 +59,7 @@ const char* find_foreign_store() {
         return nullptr;
     const auto* found = std::ranges::find_if(bundles, is_there);
     return found == bundles.end() ? nullptr : *found;
+#endif
 }
 
 diagnosis trust(SSL_CTX* context, const tls_options& options) {

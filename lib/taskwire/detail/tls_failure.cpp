@@ -157,9 +157,10 @@ diagnosis describe_verification(X509_STORE_CTX* context) {
 }
 
 diagnosis describe_tls_fault(std::error_code fault, client_certificate ours) {
-    if (fault == asio::ssl::error::stream_truncated)
-        return {asio::error::eof, {}};
-    if (fault.category() == asio::error::get_ssl_category())
+    if (fault == make_error_code(asio::ssl::error::stream_truncated))
+        return {make_error_code(asio::error::eof), {}};
+    if (const std::error_category& of_tls = asio::error::get_ssl_category();
+        fault.category() == of_tls)
         return describe_reason(fault, ours);
     return {fault, {}};
 }

@@ -45,7 +45,7 @@ int set_address(X509_VERIFY_PARAM* rules, const asio::ip::address& address) {
 /// Sets the name that the certificate must have, and the one that we send to the server (SNI).
 diagnosis name_server(SSL* tls, const tls_options& options, const std::string& host) {
     const auto& name = options.server_name.empty() ? host : options.server_name;
-    std::error_code not_an_address;
+    asio_error not_an_address;
     const auto address = asio::ip::make_address(name, not_an_address);
     auto* rules = SSL_get0_param(tls);
     // "*.example.org" may stand for a name, "mq*.example.org" may not. Source: RFC 6125, 6.4.3.

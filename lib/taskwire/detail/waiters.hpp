@@ -33,7 +33,7 @@ class waiters {
         for (std::size_t i = 0; i < list_.size(); ++i)
             if (list_[i].operation == operation) {
                 auto done = take(i);
-                done({asio::error::operation_aborted}, Results{}...);
+                done({make_error_code(asio::error::operation_aborted)}, Results{}...);
                 return true;
             }
         return false;
