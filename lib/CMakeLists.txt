@@ -33,6 +33,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_routing.cpp
     taskwire/detail/shared_loop.cpp
+    taskwire/detail/stream.cpp
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
     taskwire/detail/tls_stream.cpp

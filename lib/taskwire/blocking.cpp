@@ -262,8 +262,8 @@ client::client(const client_options& options, const timing& times)
             also(event);
     };
     blocking_call call{*state_};
-    state_->held = detail::handle{std::make_shared<client_core>(
-        detail::completion_queue::on(state_->loop.get_executor()), std::move(watched))};
+    auto made = std::make_shared<client_core>(state_->loop.make_queue(), std::move(watched));
+    state_->held = detail::handle{std::move(made)};
     auto& core = state_->core();
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),

@@ -113,6 +113,32 @@ TEST_CASE("each thread has its own deadline") {
     CHECK(longest.get().confirmed());
 }
 
+TEST_CASE("a server that stops reading holds no call beyond its deadline") {
+    played with{no_deputy};
+    const auto publisher = with.open_publisher();
+    auto publishing =
+        aside([&] { return publisher.publish({}, {}, std::string(32U << 20U, 'x'), 50ms); });
+    CHECK(publishing.wait_for(20s) == std::future_status::ready);
+    with.far.reset();
+    CHECK(publishing.get().code() == errc::request_timed_out);
+}
+
+TEST_CASE("a loss ends a publish, whichever way it reads") {
+    played with{no_deputy};
+    const auto publisher = with.open_publisher();
+    auto publishing = aside([&] { return publisher.publish({}, {}, "m"); });
+    with.far.expect_message();
+    SUBCASE("by a reset") {
+        with.far.reset();
+    }
+    SUBCASE("by a hang-up") {
+        with.far.hang_up();
+    }
+    const auto outcome = publishing.get();
+    CHECK(outcome.what() == kind::unknown);
+    CHECK(outcome.code() != errc::request_timed_out);
+}
+
 TEST_CASE("a request that is not answered is named") {
     const played with;
     const auto what = thrown_by([&] { return with.near->request(spec::queue::purge{}, 5ms); });
@@ -254,6 +280,7 @@ TEST_CASE("the connection is served while calls never have to wait") {
 }
 
 TEST_CASE("a stop ends the wait for deliveries, and nothing else") {
+    std::signal(SIGINT, SIG_DFL); // in place of doctest's
     played with;
     const auto consumer = with.open_consumer();
     const auto publisher = with.open_publisher();

@@ -25,6 +25,14 @@ time_point deadline_after(std::chrono::milliseconds time);
 /// Is the executor the strand itself?
 bool is_same(const asio::any_io_executor& one, const strand& other);
 
+class session;
+
+/// The next steps of a session that a `shared_loop` takes itself, for less than Asio would cost.
+struct errands {
+    std::shared_ptr<session> turn;
+    std::shared_ptr<session> read;
+};
+
 /// Completion handlers that are due, in order: those of a strand, and those to be posted elsewhere.
 ///
 /// It saves an `asio::post` for each handler: those of the strand wait here and run together, at
@@ -44,6 +52,9 @@ class completion_queue : public std::enable_shared_from_this<completion_queue> {
     bool on_strand() const { return strand_.running_in_this_thread(); }
     /// They are here since the same cores share them, for as long.
     detail::records& records() { return records_; }
+    /// Null unless a `shared_loop` runs the strand.
+    errands* get_errands() const { return errands_; }
+    void leave_errands_in(errands& place) { errands_ = &place; }
 
     /// Queues a function, to be called soon.
     template <class Function>
@@ -92,6 +103,7 @@ class completion_queue : public std::enable_shared_from_this<completion_queue> {
     handler_ring* called_ = &handlers_[0]; ///< the next ones, called in their place
     handler_ring* due_ = &handlers_[1];    ///< those behind them
     time_point began_{};                   ///< the present turn, or the last one
+    errands* errands_ = nullptr;
     bool held_ = false;
     bool posted_ = false;
     detail::records records_;

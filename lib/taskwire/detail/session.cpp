@@ -51,6 +51,13 @@ void session::read() {
     room_.clear();
     for (const auto piece : machine_.inputs())
         room_.emplace_back(piece.data(), piece.size());
+    if (auto* left = queue().get_errands(); left != nullptr && !left->read)
+        left->read = running();
+    else
+        read_in_reactor();
+}
+
+void session::read_in_reactor() {
     stream_.async_read_some(room_, [self = running()](std::error_code fault, std::size_t size) {
         self->on_read(fault, size);
     });
@@ -109,10 +116,10 @@ void session::turn() {
 
 /// For commands from outside of a turn: one turn for all of them.
 void session::post_turn() {
-    asio::post(get_strand(), [self = running()] {
-        self->pending_.turn = false;
-        self->turn();
-    });
+    if (auto* left = queue().get_errands(); left != nullptr && !left->turn)
+        left->turn = running();
+    else
+        asio::post(get_strand(), [self = running()] { self->on_turn(); });
     pending_.turn = true;
 }
 

@@ -81,6 +81,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
 
   private:
     friend class loops<session>;
+    friend class shared_loop; // for its errands
     class turn_scope;
 
     /// With more output than this, commands write before the next turn. Units: bytes.
@@ -124,6 +125,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     counters& counted() const { return queue().records().counted; }
     void abandon();
     void read();
+    void read_in_reactor();
     void on_read(std::error_code fault, std::size_t size);
     /// Writes all that the socket takes at once, and the rest later.
     void flush();
@@ -148,6 +150,10 @@ class session final : public connection_core, public std::enable_shared_from_thi
     proto::publish_result publish_large(proto::channel_id where, const proto::message_head& head,
                                         const offered_body& body);
     void post_turn();
+    void on_turn() {
+        pending_.turn = false;
+        turn();
+    }
     void arm_timer();
     void on_timer();
     void finish();

@@ -4,8 +4,13 @@
 #include <array>
 #include <csignal>
 
+#include <taskwire/detail/session.hpp>
+
 namespace taskwire::detail {
 namespace {
+
+/// After a direct read in vain, only the reactor is used for so long.
+constexpr std::chrono::milliseconds direct_read_pause{250};
 
 /// A thread that is started while one exists takes no signals: they are for the program's threads.
 class signals_blocked {
@@ -62,12 +67,19 @@ shared_loop::~shared_loop() {
     // Handlers own sockets, which need the reactor's services; destroying one may queue another.
     holder_ = std::this_thread::get_id();
     io_.shutdown();
+    errands_ = {};
     while (!due_.empty())
         due_.pop_front();
 }
 
 asio::any_io_executor shared_loop::get_executor() {
     return executor{*this};
+}
+
+std::shared_ptr<completion_queue> shared_loop::make_queue() {
+    auto queue = completion_queue::on(get_executor());
+    queue->leave_errands_in(errands_);
+    return queue;
 }
 
 void shared_loop::lock() {
@@ -113,19 +125,64 @@ void shared_loop::push(callback<>&& handler) {
     due_.extend() = std::move(handler);
 }
 
-void shared_loop::run_due() {
-    while (!due_.empty()) {
-        try {
-            due_.pop_front().call_in_place();
-        } catch (...) {
-            thrown_ = std::current_exception();
-        }
+/// A handler's exception has nothing to do with the call in which it happens to run.
+template <class Function>
+void shared_loop::guarded(Function function) {
+    try {
+        function();
+    } catch (...) {
+        thrown_ = std::current_exception();
     }
+}
+
+void shared_loop::run_due() {
+    while (!due_.empty() || errands_.turn)
+        guarded([this] {
+            if (due_.empty())
+                std::exchange(errands_.turn, nullptr)->on_turn();
+            else
+                due_.pop_front().call_in_place();
+        });
+    if (leader_ != nullptr)
+        hand_read_to_reactor();
     is_urgent_ = false;
+}
+
+void shared_loop::hand_read_to_reactor() {
+    if (const auto from = std::exchange(errands_.read, nullptr))
+        guarded([&] { from->read_in_reactor(); });
+}
+
+/// Leads by a blocking read, or returns false. Timers and unfinished writes wait meanwhile, so this
+/// is for answers that come quickly, and takes turns with the reactor.
+bool shared_loop::read_directly(waiter& who) {
+    const auto instant = coarse_now();
+    const bool is_reactor_due =
+        instant > reactor_seen_ + stream::loan_max || instant > armed_for_ - 2 * stream::loan_max;
+    if (!errands_.read || is_reactor_due || instant < read_in_vain_ + direct_read_pause ||
+        errands_.read->pending_.write || !errands_.read->stream_.lend())
+        return false;
+    const auto from = std::exchange(errands_.read, nullptr);
+    leader_ = &who;
+    unlock();
+    std::error_code fault;
+    const auto size = from->stream_.read_lent(from->room_, fault);
+    lock();
+    leader_ = nullptr;
+    from->stream_.take_back();
+    guarded([&] {
+        if (size != 0 || fault)
+            return from->on_read(fault, size);
+        read_in_vain_ = instant;
+        from->read_in_reactor();
+    });
+    run_due();
+    return true;
 }
 
 /// Takes one event from the reactor, and runs its handlers. False if there was none.
 bool shared_loop::lead(waiter& who, bool may_block) {
+    hand_read_to_reactor();
     leader_ = &who;
     unlock();
     std::size_t events = 0;
@@ -137,6 +194,7 @@ bool shared_loop::lead(waiter& who, bool may_block) {
         thrown_ = std::current_exception();
     }
     leader_ = nullptr;
+    reactor_seen_ = coarse_now();
     run_due();
     return events != 0;
 }
@@ -271,7 +329,8 @@ void shared_loop::wait::until(time_point deadline, bool is_stoppable) const {
         if (loop.is_urgent_ && loop.waking_ == 0) {
             loop.run_due();
         } else if (loop.leader_ == nullptr) {
-            loop.lead(self, true);
+            if (!loop.read_directly(self))
+                loop.lead(self, true);
         } else {
             ++loop.sleeping_;
             loop.sleep(self);

@@ -20,9 +20,9 @@ namespace taskwire::detail {
 ///
 /// Handing each call to another thread would cost two context switches. So a caller takes a lock,
 /// under which the handlers of `get_executor()` run too, and uses the cores as if on their strand.
-/// If it has to wait it leads: it runs the reactor, without the lock. Further callers sleep until
-/// the leader has their result, or leaves. A thread of the loop's own, the deputy, leads when no
-/// calls are made.
+/// If it has to wait it leads: it reads the socket or runs the reactor, without the lock. Further
+/// callers sleep until the leader has their result, or leaves. A thread of the loop's own, the
+/// deputy, leads when no calls are made.
 class shared_loop {
     struct waiter;
 
@@ -31,6 +31,8 @@ class shared_loop {
     ~shared_loop();
 
     asio::any_io_executor get_executor();
+    /// The queue for a client on this loop.
+    std::shared_ptr<completion_queue> make_queue();
     /// Does this thread hold the lock?
     bool is_inside() const {
         return holder_.load(std::memory_order_relaxed) == std::this_thread::get_id();
@@ -109,6 +111,10 @@ class shared_loop {
     void push(callback<>&& handler);
     void run_due();
     bool lead(waiter& who, bool may_block);
+    bool read_directly(waiter& who);
+    void hand_read_to_reactor();
+    template <class Function>
+    void guarded(Function function);
     void pass_lead_on();
     void sleep(waiter& who, time_point until = never);
     void wake(waiter& who);
@@ -124,6 +130,9 @@ class shared_loop {
     reactor io_{1};
     asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
     proto::ring<callback<>> due_;
+    errands errands_;
+    time_point reactor_seen_{};
+    time_point read_in_vain_{}; ///< the last direct read that brought nothing
     std::exception_ptr thrown_;
     asio::steady_timer timer_; ///< one for all deadlines
     time_point armed_for_ = never;

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <utility>
@@ -34,8 +36,8 @@ class stream {
         if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
             return (*own)->read(pieces.front(), std::forward<Handler>(handler));
         if (pieces.size() == 1) // recv costs less than recvmsg
-            return plain().async_read_some(pieces.front(), std::forward<Handler>(handler));
-        plain().async_read_some(pieces, std::forward<Handler>(handler));
+            return plain().async_receive(pieces.front(), flags_, std::forward<Handler>(handler));
+        plain().async_receive(pieces, flags_, std::forward<Handler>(handler));
     }
 
     /// One vectored write: a single system call for all pieces, or, with TLS, a single record of
@@ -46,7 +48,7 @@ class stream {
             return (*secured)->async_write_some(pieces, std::forward<Handler>(handler));
         if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
             return (*own)->write(pieces, std::forward<Handler>(handler));
-        plain().async_write_some(pieces, std::forward<Handler>(handler));
+        plain().async_send(pieces, flags_, std::forward<Handler>(handler));
     }
 
     /// Writes what the socket takes at once, which costs less than a completion. Returns 0 when the
@@ -56,11 +58,21 @@ class stream {
         if (socket == nullptr || !socket->non_blocking())
             return 0;
         asio_error fault;
-        return pieces.size() == 1 ? socket->write_some(pieces.front(), fault)
-                                  : socket->write_some(pieces, fault);
+        return pieces.size() == 1 ? socket->send(pieces.front(), flags_, fault)
+                                  : socket->send(pieces, flags_, fault);
     }
 
+    /// The longest wait of `read_lent`, but for the system's tick.
+    static constexpr std::chrono::milliseconds loan_max{8};
+    /// Lends the socket to a thread for `read_lent`. False unless it is a plain one, on Linux.
+    bool lend();
+    /// One blocking read; off the strand. Returns 0 and no fault if nothing has come in time.
+    std::size_t read_lent(std::span<const asio::mutable_buffer> pieces, std::error_code& fault);
+    void take_back();
+
     void close() {
+        if (loan_ != loan::none)
+            return close_after_loan();
         if (auto* secured = std::get_if<std::shared_ptr<tls_stream>>(&transport_))
             (*secured)->close();
         else if (auto* own = std::get_if<std::shared_ptr<own_stream>>(&transport_))
@@ -79,9 +91,14 @@ class stream {
     }
 
   private:
+    enum class loan : std::uint8_t { none, lent, lent_and_closed };
+
+    void close_after_loan();
     tcp_socket& plain() { return std::get<tcp_socket>(transport_); }
 
     std::variant<tcp_socket, std::shared_ptr<tls_stream>, std::shared_ptr<own_stream>> transport_;
+    tcp_socket::message_flags flags_ = 0; ///< keep Asio from blocking on a socket that was lent
+    loan loan_ = loan::none;
 };
 
 } // namespace taskwire::detail
