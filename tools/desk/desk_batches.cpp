@@ -65,22 +65,20 @@ void desk::end_batch(const held_task& first, const run_result& how) {
     }
 }
 
-/// The tasks of a batch that has failed keep its slot, and run there one after the other.
+/// The tasks of a batch that has failed keep its slot, and run there one after the other. Like
+/// any task that has begun, one runs on if nobody settles it: no queue may have it.
 void desk::take_turns() {
     const bool must_go =
         stopped_at_ || breaker_.is_open() || (drain_ > drain_state::surplus && !is_count_reached());
     for (auto& [slot, left] : turns_) {
-        while (!left.empty() && (must_go || left.size() == slots_.tasks_in(slot))) {
-            held_task& next = tasks_.at(left.front());
-            if (must_go || !next.bound_channel()) { // then the broker has given it to another
-                finish(next, {task_fate::handed_back});
-            } else if (is_due(pace_.next_at())) {
-                left.pop_front();
-                pace_.on_begin(1, now_);
-                run(next);
-            } else {
-                break;
-            }
+        if (must_go)
+            for (const delivery_number number : std::deque(left))
+                if (held_task& each = tasks_.at(number); each.bound_channel() || stopped_at_)
+                    finish(each, {task_fate::handed_back});
+        if (!left.empty() && left.size() == slots_.tasks_in(slot) && is_due(pace_.next_at())) {
+            pace_.on_begin(1, now_);
+            run(tasks_.at(left.front()));
+            left.pop_front();
         }
     }
     std::erase_if(turns_, [](const auto& each) { return each.second.empty(); });

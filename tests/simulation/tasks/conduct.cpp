@@ -20,7 +20,7 @@ void conduct::on_ended(number task, const tools::desk::run_result& how) {
     has_left_work_ = has_left_work_ || (known.is_terminated && is_stopped_);
     if (how.what != verdict::done || known.is_terminated)
         return;
-    done_.insert(known.what.task);
+    done_[known.what.task] = time_.now();
     failure_count_ = 0;
 }
 
@@ -100,8 +100,9 @@ void conduct::see_begin(number task_number, const order::run& what) {
     check(!is_new || !is_breaker_open() || time_.now() >= failed_at_ + 1s,
           "an open breaker pauses");
     check(what.lost_runs < limit, "a task that has lost all its runs gets no more");
-    check(!is_unique || is_cancelled_ || !done_.contains(task),
-          "a worker knows a task that it has done");
+    check(!is_unique || is_cancelled_ || !done_.contains(task) ||
+              known.came_at > done_[task] + 5min,
+          "a worker knows a task that it has done lately");
     check(what.slot < options_.slot_count, "there are no more slots than were asked for");
     for (const auto& [which, each] : hand_) {
         if (!each.slot)

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include <desk/desk.hpp>
@@ -81,7 +80,7 @@ class conduct {
     std::vector<time_point> begins_;
     time_point used_at_; ///< a slot was taken last
     std::map<number, delivered> hand_;
-    std::set<std::uint32_t> done_; ///< here
+    std::map<std::uint32_t, time_point> done_; ///< here
     std::uint64_t task_count_ = 0;
     std::uint64_t failure_count_ = 0; ///< of first attempts, since the last success
     time_point failed_at_;            ///< the last of them

@@ -262,7 +262,7 @@ outcome run(std::uint64_t seed, bool tracing) {
 
 std::span<const regression> regressions() {
     static constexpr std::array found{
-        regression{1569975768420027, "the proof of an acknowledgement came before its answer"}};
+        regression{297514096656979, "a task of a failed batch was dropped with its lease"}};
     return found;
 }
 
