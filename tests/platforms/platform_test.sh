@@ -66,8 +66,10 @@ END
     local link runtime
     runtime=$(dirname "$(x86_64-w64-mingw32-g++-posix -print-libgcc-file-name)")
     link="clang++-19 --target=x86_64-w64-mingw32 -fuse-ld=lld -static -pthread -L$runtime"
+    echo "set(CMAKE_CXX_LINK_EXECUTABLE \"$link <OBJECTS> -o <TARGET> <LINK_LIBRARIES>\")" \
+        >"$work/link.cmake"
     configure --toolchain "$root/lib/cmake/mingw-w64.cmake" -DOPENSSL_ROOT_DIR="$ssl" \
-        -DCMAKE_CXX_LINK_EXECUTABLE="$link <OBJECTS> -o <TARGET> <LINK_LIBRARIES>" \
+        -DCMAKE_PROJECT_INCLUDE="$work/link.cmake" \
         -DTASKWIRE_ASIO_INCLUDE_DIR="$work/include" -Ddoctest_DIR="$work/doctest"
     cmake --build "$work/build"
     # Without mscoree and mshtml Wine does not offer to download Mono and Gecko.
