@@ -31,7 +31,7 @@ class blocking_call : public shared_loop::visit {
     /// Calls `start(operation, done)` and waits for `done`, whose arguments go to `take`. False if
     /// the wait ended first: the operation is then cancelled, and `take` gets what that causes.
     template <class Core, class Start, class Take>
-    bool await(Core& core, Start start, Take take, bool is_stoppable = false) {
+    bool await(Core& core, const Start& start, Take take, bool is_stoppable = false) {
         const shared_loop::wait waiting{loop_};
         const auto& ticket = waiting.get_ticket();
         bool is_done = false;
@@ -51,7 +51,7 @@ class blocking_call : public shared_loop::visit {
     /// Like `await` for an operation that completes with (failure, results…), but throws a failure,
     /// and the end of the time, in which it names what was `awaited`.
     template <class Core, class Start, class Take>
-    void demand(std::string_view awaited, Core& core, Start start, Take take) {
+    void demand(std::string_view awaited, Core& core, const Start& start, Take take) {
         failure fault;
         const bool in_time = await(core, start, [&](const failure& what, auto&&... results) {
             fault = what;
@@ -64,7 +64,7 @@ class blocking_call : public shared_loop::visit {
             throw error{fault};
     }
     template <class Core, class Start>
-    void demand(std::string_view awaited, Core& core, Start start) {
+    void demand(std::string_view awaited, Core& core, const Start& start) {
         demand(awaited, core, start, [] {});
     }
 
