@@ -345,6 +345,13 @@ TEST_SUITE("a desk") {
         CHECK(at.tasks.is_idle());
     }
 
+    TEST_CASE("passes bodies on no faster than the rate") {
+        office at({.slot_count = 3, .prefetch_count = 3, .has_commands = false, .rate = {10ms}});
+        CHECK(at.tasks.pass(0, at.now) != 0);
+        CHECK(at.tasks.pass(0, at.now + 9ms) == 0);
+        CHECK(at.tasks.pass(0, at.now + 10ms) != 0);
+    }
+
     TEST_CASE("counts a signal as a failure that comes long after the worker's") {
         office at;
         const auto task = at.deliver("a");

@@ -3,6 +3,7 @@
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
+#include <worker/event_text.hpp>
 #include <worker/supply_options.hpp>
 #include <worker/task.hpp>
 
@@ -177,6 +178,8 @@ asio::awaitable<void> crew::read(std::size_t channel) {
             auto task = std::make_shared<const delivery>(std::move(next));
             const auto now = clock::now();
             if (const auto number = has_room() && is_plain(*task) ? desk_.pass(channel, now) : 0) {
+                if (tools_.say.verbosity() > 1)
+                    tools_.say.trace(describe(desk::order::run{number}));
                 bodies_.write(
                     number, hand_.add({number, queue, from.source(), std::move(task), {}}).message);
                 continue;

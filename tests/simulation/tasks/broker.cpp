@@ -80,8 +80,11 @@ void broker::expire(const std::string& name) {
     if (found == queues_.end() || found->second.ready.empty())
         return;
     const auto due = found->second.ready.front().expires_at;
-    if (due > time_.now())
-        return time_.after(due - time_.now(), [this, name] { expire(name); });
+    if (due > time_.now()) {
+        if (std::exchange(found->second.armed_for, due) != due)
+            time_.after(due - time_.now(), [this, name] { expire(name); });
+        return;
+    }
     message first = std::move(found->second.ready.front());
     found->second.ready.pop_front();
     if (!first.lease.empty())

@@ -111,6 +111,7 @@ class broker {
         std::chrono::milliseconds time{0};
         std::deque<message> ready;
         time_point leader_back_at{};
+        time_point armed_for = never; ///< the expiry of its first message
     };
     struct unacked {
         session by = 0;
