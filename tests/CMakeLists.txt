@@ -15,7 +15,7 @@ function(taskwire_set_labels)
     set(slow "^(bench-(guard|peers|scaling)|chaos[.][^p]|fuzz$|package-|simulation-f)|-(recent|sample)$")
     # Of the five places that run.sh gives, a test takes two. The fifth is for one of those that
     # mostly wait for a broker's timeouts.
-    set(waiting "[-.](away|worker-(cluster|health|lease|retry|silence))$")
+    set(waiting "[-.](away|producer-faults|worker-(cluster|health|lease|outage|retry|silence))$")
     get_property(tests DIRECTORY PROPERTY TESTS)
     foreach(test IN LISTS tests)
         set(labels)

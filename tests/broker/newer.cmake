@@ -6,7 +6,8 @@ set(certificates ${CMAKE_BINARY_DIR}/certificates)
 set(tools $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>)
 
 # The slowest run on the version in the middle only in the long form.
-set(long_only "^4.0-(away|delays|rolling|worker-(cluster|silence|supply))$")
+set(long_only
+    "^4.0-(away|client|delays|retries|rolling|survival|worker-(broker|cluster|lease|silence|supply))$")
 
 # Runs a command for the version of the loop below.
 macro(on_newer name)
