@@ -31,7 +31,7 @@ class dial_attempt {
     const endpoint& where() const;
     /// The connection's strand.
     const strand& get_executor() const;
-    /// Cancelled, on the strand, when the answer is no longer waited for.
+    /// Cancelled, on the strand, when the connection gives up this attempt.
     asio::cancellation_slot get_cancellation_slot() const;
 
     /// Hands over a connected socket of any family, without pending operations. TLS goes on top of
