@@ -56,16 +56,14 @@ void byte_buffer::shrink_above(std::size_t bytes) {
 }
 
 std::span<char> input_buffer::prepare() {
-    if (begin_ == end_) {
-        begin_ = end_ = 0;
-    } else if (begin_ != 0) {
-        std::memmove(bytes_.data(), bytes_.data() + begin_, end_ - begin_);
-        end_ -= begin_;
-        begin_ = 0;
-    }
-    if (end_ == bytes_.size())
-        bytes_.resize(bytes_.empty() ? initial_size_ : bytes_.size() * 2);
-    return {bytes_.data() + end_, bytes_.size() - end_};
+    const auto kept = unread();
+    if (begin_ != 0 && !kept.empty())
+        std::memmove(bytes_.data(), kept.data(), kept.size());
+    clear();
+    commit(kept.size());
+    if (kept.size() == bytes_.capacity())
+        bytes_.reserve(kept.empty() ? initial_size_ : kept.size() * 2);
+    return {bytes_.data() + kept.size(), bytes_.capacity() - kept.size()};
 }
 
 std::string_view output_queue::adopt(std::string body) {

@@ -74,23 +74,22 @@ class input_buffer {
 
     /// The place for the next read; never empty.
     std::span<char> prepare();
-    void commit(std::size_t size) {
-        assert(size <= bytes_.size() - end_);
-        end_ += size;
-    }
+    void commit(std::size_t size) { bytes_.commit(size); }
 
-    std::string_view unread() const { return {bytes_.data() + begin_, end_ - begin_}; }
+    std::string_view unread() const { return {bytes_.data() + begin_, bytes_.size() - begin_}; }
     void consume(std::size_t size) {
-        assert(size <= end_ - begin_);
+        assert(size <= bytes_.size() - begin_);
         begin_ += size;
     }
-    void clear() { begin_ = end_ = 0; }
+    void clear() {
+        bytes_.clear();
+        begin_ = 0;
+    }
 
   private:
-    std::vector<char> bytes_;
+    byte_buffer bytes_; ///< a page that no read has reached costs neither time nor memory
     std::size_t initial_size_;
     std::size_t begin_ = 0;
-    std::size_t end_ = 0;
 };
 
 /// Bytes to be written, in two halves: the socket writes one, the other collects new bytes.
