@@ -309,6 +309,20 @@ TEST_SUITE("publisher") {
         CHECK(with.client.ended());
     }
 
+    TEST_CASE("a request on its channel can be cancelled") {
+        publishing with{small_window()};
+        const auto done = std::make_shared<std::promise<std::error_code>>();
+        asio::cancellation_signal stop;
+        with.to.request(
+            spec::queue::declare{.queue = "q"},
+            asio::bind_cancellation_slot(stop.slot(), [done](std::error_code fault, const auto&) {
+                done->set_value(fault);
+            }));
+        with.far.expect<spec::queue::declare>();
+        asio::post(with.client.executor(), [&] { stop.emit(asio::cancellation_type::terminal); });
+        CHECK(take(done->get_future()) == make_error_code(asio::error::operation_aborted));
+    }
+
     TEST_CASE("cancelled: the message may still arrive, its caller waits no longer") {
         publishing with{small_window()};
         auto first_done = std::make_shared<std::promise<publish_outcome>>();

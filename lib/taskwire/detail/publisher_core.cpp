@@ -194,8 +194,9 @@ void publisher_core::cancel(operation_id operation) {
                       "cancelled before it was sent");
         return send_waiting();
     }
-    if (!ready_waiters_.cancel(operation) && !drain_waiters_.cancel(operation))
-        close_waiters_.cancel(operation);
+    if (!ready_waiters_.cancel(operation) && !drain_waiters_.cancel(operation) &&
+        !close_waiters_.cancel(operation) && channel_)
+        channel_->cancel(operation);
 }
 
 void publisher_core::abandon() {
