@@ -7,6 +7,7 @@
 #include <taskwire/channel.hpp>
 #include <taskwire/detail/blocking_call.hpp>
 #include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/window_halves.hpp>
 
 namespace taskwire::detail {
 
@@ -21,6 +22,12 @@ struct blocking_member {
     }
     Core& core() const { return *held.core(); }
 
+    /// Counts a message or settlement, and tells whether to write at once. Several threads keep the
+    /// broker busy as it is.
+    bool completes_half(std::size_t window) {
+        return !context->loop.is_shared() && halves.add(window);
+    }
+
     /// Calls an operation of the core that has no result.
     template <class Operation, class... Arguments>
     void demand(std::string_view awaited, blocking::timeout within, Operation operation,
@@ -31,6 +38,7 @@ struct blocking_member {
 
     std::shared_ptr<blocking_context> context;
     handle<Core> held;
+    window_halves halves;
 };
 
 } // namespace taskwire::detail
@@ -101,9 +109,11 @@ std::uint64_t batch::publish(const spec::basic::publish& method,
                              timeout within) const {
     blocking_call call{*through_.state_->context, within};
     auto& core = through_.state_->core();
-    if (!core.admits(0))
+    if (!core.admits(0)) {
+        through_.state_->halves.on_wait();
         call.demand("a connection with room for the message", core,
                     std::bind_front(&publisher_core::ready, &core));
+    }
     const auto index = tally_->published++;
     try {
         core.publish(method, properties, detail::offered_body{body}, 0,
@@ -114,7 +124,8 @@ std::uint64_t batch::publish(const spec::basic::publish& method,
         --tally_->published;
         throw;
     }
-    call.linger();
+    if (!through_.state_->completes_half(core.options().unconfirmed_count_max))
+        call.linger();
     return index;
 }
 
@@ -139,9 +150,9 @@ struct consumer::state : detail::blocking_member<consumer_core> {
 
     /// With no delivery left the broker may be waiting for this very settlement.
     template <class Method>
-    settle_result settle(delivery_id which, const Method& method) const {
+    settle_result settle(delivery_id which, const Method& method) {
         blocking_call call{*context};
-        if (core().has_ready())
+        if (!completes_half(core().options().prefetch_count) && core().has_ready())
             call.linger();
         return core().settle(which.channel, method);
     }
@@ -155,6 +166,7 @@ std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest)
     auto& core = state_->core();
     if (core.has_ready())
         return core.take();
+    state_->halves.on_wait();
     failure fault;
     std::optional<delivery> arrived;
     const auto take = [&](const failure& what, delivery&& message) {

@@ -215,6 +215,31 @@ TEST_CASE("a batch waits for its window, writes once, and names what is not conf
     CHECK(batch.take_unconfirmed().at(0).outcome.code() == errc::string_too_long);
 }
 
+TEST_CASE("a batch writes half of its window early, but seldom while that is in vain") {
+    played with{no_deputy};
+    const blocking::batch batch{with.open_publisher({.unconfirmed_count_max = 2})};
+    std::uint64_t count = 0;
+    const auto publish = [&] { count = batch.publish({}, {}, "m") + 1; };
+    const auto confirm_while_it_waits = [&](int unread, std::uint64_t left_open) {
+        const auto last = count - left_open;
+        const auto next = aside(publish);
+        while (unread-- > 0)
+            with.far.expect_message();
+        with.far.send(1, basic::ack{last, true});
+    };
+    publish();
+    for (int window = 1; window < 8; ++window) {
+        CHECK(!with.far.has_next_frame());
+        publish();
+        confirm_while_it_waits(2, 0);
+    }
+    with.far.expect_message(); // the eighth window is tried in halves
+    publish();
+    confirm_while_it_waits(1, 1);
+    confirm_while_it_waits(1, 1);
+    with.far.expect_message(); // the answers come apart
+}
+
 TEST_CASE("the last handle waits for outcomes, then closes in good order") {
     played with;
     blocking::batch{with.open_publisher()}.publish({}, {}, "last");

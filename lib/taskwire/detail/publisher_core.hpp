@@ -39,6 +39,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
 
     const strand& get_strand() const { return queue_->get_strand(); }
     completion_queue& queue() const { return *queue_; }
+    const publisher_options& options() const { return window_.options(); }
     const final_reason& why_ended() const { return why_ended_; }
 
     /// Begins, or continues, on a channel that is in confirm mode.

@@ -38,6 +38,9 @@ class shared_loop {
         return holder_.load(std::memory_order_relaxed) == std::this_thread::get_id();
     }
 
+    /// Have two threads ever waited at once? Needs the lock.
+    bool is_shared() const { return waiters_.size() > 1; }
+
     /// Holds the lock. At its end the handlers run that it has caused, and these write.
     class visit {
       public:

@@ -59,6 +59,7 @@ class publish_window {
     };
 
     explicit publish_window(const publish_options& options) : options_(options) {}
+    const publish_options& options() const { return options_; }
 
     // in
     /// There is a channel in confirm mode; its sequence numbers begin with 1.
