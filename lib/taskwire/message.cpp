@@ -10,6 +10,23 @@ namespace {
 /// Smaller bodies are copied: that is cheaper than new memory for the next body. Units: bytes.
 constexpr std::size_t body_copied_max = std::size_t{4} * 1024;
 
+/// For properties that were validated when they were received.
+struct trusting_decoder : wire::decoder {
+    void table_property(int flag, std::string_view, std::optional<table_view>& fields) {
+        if (is_present(flag))
+            fields = table_view::of_validated(in.longstr());
+    }
+};
+
+/// Inlined, so that a caller pays only for the properties that it uses.
+TASKWIRE_INLINE spec::basic::properties decode_validated(std::string_view list) {
+    spec::basic::properties result;
+    wire::reader in{list};
+    if (!list.empty())
+        wire::decode_properties(in, result, trusting_decoder{{in}});
+    return result;
+}
+
 } // namespace
 
 delivery::delivery(proto::channel_id channel, const spec::basic::deliver& method,
@@ -61,13 +78,12 @@ std::optional<std::uint64_t> delivery::number(std::string_view header) const {
 }
 
 spec::basic::properties delivery::properties() const {
-    spec::basic::properties result;
-    if (property_list_size_ == 0)
-        return result;
-    // The properties were validated when they were received, so no limit is needed.
-    wire::reader in{part(properties_at(), property_list_size_), static_cast<std::size_t>(-1)};
-    wire::decode_properties(in, result);
-    return result;
+    return decode_validated(part(properties_at(), property_list_size_));
+}
+
+table_view delivery::headers() const {
+    const auto list = part(properties_at(), property_list_size_);
+    return decode_validated(list).headers.value_or(table_view{});
 }
 
 } // namespace taskwire

@@ -48,7 +48,7 @@ class delivery {
     spec::basic::properties properties() const;
     /// Empty if it has none. A range-for may take this, but not `*properties().headers`, which
     /// refers to a temporary.
-    table_view headers() const { return properties().headers.value_or(table_view{}); }
+    table_view headers() const;
     /// Why a part of its headers cannot be read; none if all can. A value that nests deeper than
     /// `protocol.table_depth_max`, or is broken inside, is then a byte array among the headers: the
     /// message can be published again with all that it has.

@@ -126,6 +126,14 @@ class Signals(WorkerCase):
         _, err = self.finish(process, expect=0)
         self.assertNotIn("waiting for", err)
 
+    def test_a_command_ignores_no_signal_that_the_worker_does(self):
+        self.given(b"task")
+        ignored = (signal.SIGUSR1, signal.SIGRTMIN, signal.SIGRTMAX)
+        process = self.start("--once", self.queue, "grep", "SigIgn", "/proc/self/status",
+                             preexec_fn=lambda: [signal.signal(each, signal.SIG_IGN) for each in ignored])
+        mask = int(self.finish(process, expect=0)[0].split()[1], 16)
+        self.assertEqual([each for each in (*ignored, signal.SIGPIPE) if mask >> (each - 1) & 1], [])
+
 
 class Limits(WorkerCase):
     def test_once_is_one_task(self):

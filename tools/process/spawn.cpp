@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <csignal>
 #include <fcntl.h>
+#include <span>
 #include <unistd.h>
 
 namespace taskwire::tools {
@@ -28,6 +29,7 @@ struct exec_plan {
     std::vector<char*> shell_argv; // /bin/sh, a path, argv from its second on
     std::vector<char*> environment;
     std::array<int, passed_count> descriptors{};
+    std::span<const int> signals; // to be reset
     int error_pipe = -1;
     pid_t parent = 0;
 };
@@ -56,6 +58,19 @@ void fill(exec_plan& plan, const std::vector<std::string>& argv,
     plan.environment.push_back(nullptr);
 }
 
+/// Each costs every command a system call. We never touch the real-time signals, so of them only
+/// those count that we have inherited as ignored.
+std::vector<int> signals_to_reset() {
+    std::vector<int> result;
+    for (int number = 1; number < NSIG; ++number) {
+        struct sigaction present{};
+        const bool is_known = ::sigaction(number, nullptr, &present) == 0; // not glibc's own
+        if (is_known && (number < SIGRTMIN || present.sa_handler != SIG_DFL))
+            result.push_back(number);
+    }
+    return result;
+}
+
 // From here to exec_child the code runs in the child: only async-signal-safe calls.
 
 bool move_descriptors(const exec_plan& plan) {
@@ -69,11 +84,11 @@ bool move_descriptors(const exec_plan& plan) {
 }
 
 /// Ignored signals and the mask survive exec: such a child could not be terminated.
-void reset_signals() {
+void reset_signals(const exec_plan& plan) {
     struct sigaction standard{};
     standard.sa_handler = SIG_DFL;
-    for (int number = 1; number < NSIG; ++number)
-        ::sigaction(number, &standard, nullptr); // fails for KILL, STOP and glibc's own: no matter
+    for (const int number : plan.signals)
+        ::sigaction(number, &standard, nullptr); // fails for KILL and STOP: no matter
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -107,7 +122,7 @@ int try_paths(exec_plan& plan) {
     int error = 0;
     if (move_descriptors(plan)) {
         error_pipe = error_target;
-        reset_signals();
+        reset_signals(plan);
         error = try_paths(plan);
     } else {
         error = errno;
@@ -149,7 +164,9 @@ system_failure spawn(const std::vector<std::string>& argv,
     unique_fd error_writer(ends[1]);
     if (!lift(error_writer) || !std::all_of(descriptors.begin(), descriptors.end(), lift))
         return {errno, "fcntl"};
+    static const std::vector<int> signals = signals_to_reset();
     exec_plan plan;
+    plan.signals = signals;
     fill(plan, argv, environment);
     for (std::size_t i = 0; i < descriptors.size(); ++i)
         plan.descriptors[i] = descriptors[i].get();

@@ -262,7 +262,8 @@ void worker::changed() {
     idle_.on_change();
     if (stopped_at_ && tasks().is_idle() && !std::exchange(is_settling_, true))
         call_after(settle_over_, settle_time_max, &worker::on_settle_time_over);
-    changed_.now();
+    if (!tasks().takes_tasks() || tasks().is_at_end()) // nobody awaits less than the end
+        changed_.now();
 }
 
 } // namespace taskwire::tools::worker
