@@ -96,9 +96,17 @@ taskwire_add_room(bench
         report.cpp run.cpp stamp.cpp verifier.cpp
     USES taskwire_tools_broker taskwire_tools_process nlohmann_json::nlohmann_json)
 
+# A script may start a tool for each task, and to load the C++ runtime takes a fifth of such a
+# run. OpenSSL stays shared, for its security updates.
+include(CheckLinkerFlag)
+set(own_runtime -static-libstdc++ -static-libgcc LINKER:--as-needed,--gc-sections)
+check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
 foreach(tool IN ITEMS producer worker bench)
     add_executable(taskwire-${tool} ${tool}/main.cpp)
     target_link_libraries(taskwire-${tool} PRIVATE taskwire_tools_${tool})
+    if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
+        target_link_options(taskwire-${tool} PRIVATE ${own_runtime})
+    endif()
 endforeach()
 target_link_libraries(taskwire-worker PRIVATE
     taskwire_tools_check taskwire_tools_failed taskwire_tools_topology)

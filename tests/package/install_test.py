@@ -16,6 +16,7 @@ class Install(PackageCase):
         prefix = self.install("tools")
         self.assertEqual(sorted(os.listdir(prefix)), ["bin", "lib", "share"])
         self.assertNotIn("libfmt", run("ldd", prefix / "bin/taskwire-worker"))
+        self.assertNotRegex(run("ldd", prefix / "bin/taskwire-producer"), r"libstdc|libm\.")  # slow to load
         self.assertIn("taskwire.7", run("man", "-M", prefix / "share/man", "-w", "taskwire"))
         shutil.move(BUILD / "install_manifest_tools.txt", self.folder)  # no other is to be removed
         run("cmake", "-P", SOURCE / "lib/cmake/TaskwireUninstall.cmake", cwd=self.folder)

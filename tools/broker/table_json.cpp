@@ -1,6 +1,7 @@
 #include <broker/table_json.hpp>
 
-#include <cmath>
+#include <fmt/format.h>
+
 #include <string>
 
 namespace taskwire::tools {
@@ -37,7 +38,7 @@ json to_json(const field_value& value) {
     if (const auto text = value.as_string())
         return std::string(*text);
     if (const auto number = value.as_decimal())
-        return static_cast<double>(number->unscaled) / std::pow(10.0, number->scale);
+        return std::stod(fmt::format("{}e-{}", number->unscaled, number->scale));
     if (const auto instant = value.as_timestamp())
         return instant->seconds;
     if (const auto fields = value.as_table())

@@ -1,11 +1,11 @@
 #include <cli/console.hpp>
 
+#include <pthread.h>
 #include <unistd.h>
 
 #include <stdexcept>
 #include <string>
 #include <system_error>
-#include <thread>
 
 namespace taskwire::tools {
 
@@ -17,14 +17,15 @@ bool wants_line(const shared_options& options, const terminal& screen) {
             options.quiet == 0);
 }
 
-/// Asio looks up names on a thread. If the system has no thread left, we must learn it now: later
-/// it is an error that nobody can catch.
+/// Asio looks up names on a thread; a system that has none left is told apart here from a broker
+/// that is away. A std::thread would cost every start a heap of its own.
 void check_threads() {
-    try {
-        std::thread([] {}).join();
-    } catch (const std::system_error& fault) {
-        throw std::runtime_error("cannot start a thread: " + fault.code().message());
-    }
+    pthread_t probe{};
+    if (const int fault =
+            ::pthread_create(&probe, nullptr, [](void* none) { return none; }, nullptr))
+        throw std::runtime_error("cannot start a thread: " +
+                                 std::generic_category().message(fault));
+    ::pthread_detach(probe);
 }
 
 } // namespace

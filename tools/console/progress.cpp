@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <vector>
 
 namespace taskwire::tools {
@@ -72,7 +71,7 @@ std::optional<std::chrono::milliseconds> remaining_time(std::uint64_t left, doub
     const double s = rate_per_s > 0 ? static_cast<double>(left) / rate_per_s : s_max;
     if (s >= s_max)
         return std::nullopt;
-    return std::chrono::seconds(std::llround(s));
+    return std::chrono::round<std::chrono::seconds>(std::chrono::duration<double>(s));
 }
 
 std::string render(const producer_progress& progress, std::size_t width) {
