@@ -19,7 +19,7 @@ std::string read_as_task(std::string_view line, const producer_options& options 
     json_task_reader reader(options);
     const auto fault = reader.read(line);
     return fault ? std::to_string(column_of(line, fault->at)) + ": " + fault->text
-                 : reader.take_body();
+                 : std::string(reader.body());
 }
 
 } // namespace
@@ -80,7 +80,7 @@ TEST_CASE("a damaged line is refused, or has the body that a whole parse finds")
                 if (reader.read(line))
                     continue;
                 ++taken;
-                REQUIRE(nlohmann::json::parse(reader.take_body()) ==
+                REQUIRE(nlohmann::json::parse(reader.body()) ==
                         nlohmann::json::parse(line).at("body"));
             }
         }
@@ -97,9 +97,22 @@ TEST_CASE("the line of a worker gives the task again, without its attempts") {
     const producer_options options;
     json_task_reader reader(options);
     REQUIRE_FALSE(reader.read(line));
-    CHECK(reader.take_body() == "\xff\n");
+    CHECK(reader.body() == "\xff\n");
     const spec::basic::properties& read = reader.settings().properties;
     CHECK((read.message_id == "m" && read.expiration == "500" && read.timestamp == 12U));
     CHECK((read.headers == table{{"to", "ann"}}.view()));
     CHECK_FALSE(read.user_id);
+}
+
+TEST_CASE("escaped texts outlive each other, and no line has the settings of the last") {
+    const producer_options options;
+    json_task_reader reader(options);
+    for (const char* line : {R"({"id":"a\n","body":"b\n","type":"c\n"})",
+                             R"({"\u0069d":"a\n","body":"b\n","type":"c\n"})"}) {
+        REQUIRE_FALSE(reader.read(line));
+        CHECK(reader.settings().properties.message_id == "a\n");
+        CHECK(reader.body() == "b\n");
+        REQUIRE_FALSE(reader.read(R"({"body":1})"));
+        CHECK_FALSE(reader.settings().properties.type);
+    }
 }

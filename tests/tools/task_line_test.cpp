@@ -68,6 +68,15 @@ TEST_CASE("a body is text if nlohmann-json takes it for UTF-8") {
     }
 }
 
+TEST_CASE("a body of any length is escaped as by nlohmann-json") {
+    for (std::size_t size = 0; size < 1'100; ++size) {
+        for (const char* special : {"\"", "\\", "\x1f", "ö"}) {
+            const std::string body = std::string(size, ' ') + special + std::string(size % 40, '~');
+            REQUIRE(body_member(body) == R"("body":)" + nlohmann::json(body).dump());
+        }
+    }
+}
+
 TEST_CASE("base64 as in RFC 4648, section 10") {
     std::string out;
     for (const auto& each :

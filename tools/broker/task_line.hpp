@@ -15,4 +15,19 @@ void append_task_line(std::string& out, const delivery& task);
 /// Appends `"body":"…"`, or `"body_base64":"…"` if it is not UTF-8.
 void append_body_member(std::string& out, std::string_view body);
 
+/// Calls `visit(name, optional value)` for the properties that every form of a task shows as they
+/// are.
+template <class Visitor>
+void visit_shown_properties(const spec::basic::properties& properties, Visitor visit) {
+    visit("type", properties.type);
+    visit("content_type", properties.content_type);
+    visit("content_encoding", properties.content_encoding);
+    visit("correlation_id", properties.correlation_id);
+    visit("reply_to", properties.reply_to);
+    visit("priority", properties.priority);
+    visit("expiration", properties.expiration);
+    visit("user_id", properties.user_id);
+    visit("app_id", properties.app_id);
+}
+
 } // namespace taskwire::tools

@@ -3,6 +3,7 @@
 #include <broker/message_copy.hpp>
 #include <broker/message_id.hpp>
 #include <broker/table_json.hpp>
+#include <broker/task_line.hpp>
 
 #include <fmt/chrono.h>
 
@@ -49,15 +50,7 @@ void add_properties(json& to, const spec::basic::properties& properties) {
         if (value)
             to[name] = *value;
     };
-    add("type", properties.type);
-    add("content_type", properties.content_type);
-    add("content_encoding", properties.content_encoding);
-    add("correlation_id", properties.correlation_id);
-    add("reply_to", properties.reply_to);
-    add("priority", properties.priority);
-    add("expiration", properties.expiration);
-    add("user_id", properties.user_id);
-    add("app_id", properties.app_id);
+    visit_shown_properties(properties, add);
     if (properties.timestamp)
         to["sent_at"] = utc(*properties.timestamp);
 }

@@ -1,12 +1,14 @@
 #include <producer/json_object.hpp>
 
 #include <cli/option_value.hpp>
+#include <producer/common_json.hpp>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -46,13 +48,20 @@ std::string cause_in(std::string_view what) {
                        is_about_lines ? "; each object needs one line, as `jq -c` writes it" : "");
 }
 
+bool precedes_value(char each) {
+    return each == ':' || is_json_space(each);
+}
+
 /// Takes the events of nlohmann::json::sax_parse(). Each returns false to stop it.
 class object_splitter {
   public:
-    object_splitter(std::string_view line, std::vector<json_member>& out)
-        : line_(line), read_(line.data()), members_(out) {}
+    object_splitter(std::string_view line, json_object& out)
+        : line_(line), read_(line.data()), out_(out) {
+        out_.clear();
+    }
 
-    std::optional<line_fault> run() {
+    bool split_common() { return common_json(read_, line_.data() + line_.size(), *this).read(); }
+    std::optional<line_fault> split_any() {
         const char* end = line_.data() + line_.size();
         nlohmann::json::sax_parse(watched_iterator{&read_}, watched_iterator{&end}, this);
         return std::move(fault_);
@@ -72,9 +81,9 @@ class object_splitter {
     bool number_float(double value, const std::string& text) {
         return end_number(value, text.find_first_of(".eE") != std::string::npos);
     }
-    bool string(const std::string& value) {
+    bool string(std::string_view value) {
         if (depth_ == 1)
-            members_.back().text = value;
+            out_.members.back().text = lasting(value);
         return end_value(value);
     }
     static bool binary(const nlohmann::json::binary_t& /*not in JSON*/) { return false; }
@@ -88,12 +97,15 @@ class object_splitter {
     bool end_object() { return leave(); }
     bool end_array() { return leave(); }
 
-    bool key(const std::string& name) {
+    bool key(std::string_view name) {
         if (depth_ == 1) {
-            if (members_.size() == member_count_max)
+            if (out_.members.size() == member_count_max)
                 return refuse(R"(too many fields; a task's data belong into "body")");
-            members_.push_back({.name = name, .at = line_.find('"', mark_)});
-            mark_ = line_.find_first_not_of(": \t\r\n", offset());
+            while (line_[mark_] != '"')
+                ++mark_;
+            out_.members.push_back({.name = lasting(name), .at = mark_});
+            for (mark_ = offset(); mark_ < line_.size() && precedes_value(line_[mark_]);)
+                ++mark_;
         } else if (!headers_.empty()) {
             if (name.size() > short_string_size_max)
                 return refuse(fmt::format("a header's name must not be longer than {} bytes",
@@ -120,6 +132,13 @@ class object_splitter {
 
     std::size_t offset() const { return static_cast<std::size_t>(read_ - line_.data()); }
 
+    /// A text outside of the line ends with its event.
+    std::string_view lasting(std::string_view text) {
+        const std::less<> before;
+        return before(line_.data(), text.data()) && before(text.data(), read_) ? text
+                                                                               : out_.keep(text);
+    }
+
     bool refuse(std::string text) {
         fault_ = {depth_ == 0 ? 0 : offset() - 1, std::move(text)};
         return false;
@@ -128,7 +147,7 @@ class object_splitter {
     bool enter(bool is_object) {
         if (headers_.size() == table_depth_max_default)
             return refuse(fmt::format("headers must not nest deeper than {}", headers_.size()));
-        if (!headers_.empty() || (depth_ == 1 && members_.back().name == "headers"))
+        if (!headers_.empty() || (depth_ == 1 && out_.members.back().name == "headers"))
             headers_.push_back({is_object});
         ++depth_;
         return true;
@@ -143,7 +162,7 @@ class object_splitter {
         headers_.pop_back();
         if (!headers_.empty())
             return ended.is_object ? end_value(ended.fields) : end_value(ended.values);
-        members_.back().fields = std::move(ended.fields);
+        out_.members.back().fields = out_.keep(ended.fields.view());
         return end_value(nullptr);
     }
 
@@ -171,13 +190,13 @@ class object_splitter {
     }
 
     void end_member(std::size_t end) {
-        members_.back().source = line_.substr(mark_, end - mark_);
+        out_.members.back().source = line_.substr(mark_, end - mark_);
         mark_ = end;
     }
 
     std::string_view line_;
     const char* read_;
-    std::vector<json_member>& members_;
+    json_object& out_;
     std::size_t depth_ = 0;
     std::size_t mark_ = 0; // where the last member's value begins; after it, where it ends
     std::vector<level> headers_;
@@ -186,12 +205,13 @@ class object_splitter {
 
 } // namespace
 
-std::optional<line_fault> split_object(std::string_view line, std::vector<json_member>& out) {
-    out.clear();
+std::optional<line_fault> split_object(std::string_view line, json_object& out) {
+    if (object_splitter(line, out).split_common())
+        return std::nullopt;
     // The parser would take it for the end, and never see the rest.
     if (const std::size_t at = line.find('\0'); at != std::string_view::npos)
         return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
-    return object_splitter(line, out).run();
+    return object_splitter(line, out).split_any();
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {

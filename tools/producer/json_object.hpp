@@ -3,6 +3,7 @@
 #include <taskwire/table.hpp>
 
 #include <cstddef>
+#include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,22 +17,39 @@ struct line_fault {
     std::string text;
 };
 
-/// A member of a JSON object. *Lifetimes*: `source` refers to the line.
+/// A member of a JSON object. *Lifetimes*: it refers to the line, and to its json_object.
 struct json_member {
-    std::string name = {};
+    std::string_view name = {};
     std::size_t at = 0;           // bytes before its name
     std::string_view source = {}; // the value as it is written
-    std::string text = {};        // of a string
-    table fields = {};            // of the object `headers`
+    std::string_view text = {};   // of a string
+    table_view fields = {};       // of the object `headers`
 
     bool is_string() const { return source.starts_with('"'); }
     bool is_object() const { return source.starts_with('{'); }
     bool is_number() const { return source[0] == '-' || (source[0] >= '0' && source[0] <= '9'); }
 };
 
+/// The members of an object, and those of their bytes that the line does not have as they are.
+class json_object {
+  public:
+    std::vector<json_member> members;
+
+    /// The view lives until clear().
+    std::string_view keep(std::string_view bytes) { return kept_.emplace_front(bytes); }
+    table_view keep(table_view fields) { return table_view::of_validated(keep(fields.bytes())); }
+    void clear() {
+        members.clear();
+        kept_.clear();
+    }
+
+  private:
+    std::forward_list<std::string> kept_;
+};
+
 /// Has `out` hold the members of the one object that a line is, with their places. It builds no
 /// tree and does not recurse, however deep the values are.
-std::optional<line_fault> split_object(std::string_view line, std::vector<json_member>& out);
+std::optional<line_fault> split_object(std::string_view line, json_object& out);
 
 /// The column of that byte, in characters and from 1.
 std::size_t column_of(std::string_view line, std::size_t at);

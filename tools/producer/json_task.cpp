@@ -89,12 +89,14 @@ std::string read_whole(std::string_view text, Number& out,
 } // namespace
 
 std::optional<line_fault> json_task_reader::read(std::string_view line) {
-    own_ = {};
+    if (own_.has_any)
+        own_ = {};
     has_body_ = false;
-    if (auto fault = split_object(line, members_))
+    if (auto fault = split_object(line, object_))
         return fault;
-    for (json_member& each : members_) {
-        const bool is_first = &*std::ranges::find(members_, each.name, &json_member::name) == &each;
+    for (json_member& each : object_.members) {
+        const bool is_first =
+            &*std::ranges::find(object_.members, each.name, &json_member::name) == &each;
         if (const std::string fault = is_first ? read_member(each) : "comes twice"; !fault.empty())
             return line_fault{
                 each.at,
@@ -112,6 +114,7 @@ std::string json_task_reader::read_member(json_member& member) {
     if (known->use != field_use::body && known->use != field_use::headers)
         if (std::string fault = make_short_text(member); !fault.empty())
             return fault;
+    own_.has_any = own_.has_any || known->use != field_use::body;
     switch (known->use) {
     case field_use::body:
         return read_body(member);
@@ -136,30 +139,31 @@ std::string json_task_reader::read_member(json_member& member) {
     return {};
 }
 
-std::string json_task_reader::read_body(json_member& member) {
+std::string json_task_reader::read_body(const json_member& member) {
     if (std::exchange(has_body_, true))
         return R"(give either "body" or "body_base64")";
     if (member.name == "body")
-        body_ = member.is_string() ? std::move(member.text) : std::string(member.source);
-    else if (!member.is_string() || !decode_base64(std::move(member.text), body_))
+        body_ = member.is_string() ? member.text : member.source;
+    else if (member.is_string() && decode_base64(std::string(member.text), decoded_))
+        body_ = decoded_;
+    else
         return "must be a string in base64";
     return {};
 }
 
 /// A task that is fed in again begins anew, as after `failed retry`.
-std::string json_task_reader::read_headers(json_member& member) {
+std::string json_task_reader::read_headers(const json_member& member) {
     if (!member.is_object())
         return R"(must be an object, such as {"name":"value"})";
     table kept;
-    for (const auto& [name, value] : member.fields.view()) {
+    for (const auto& [name, value] : member.fields) {
         if (name == "CC" || name == "BCC")
             return "CC and BCC route a task to further queues; use --cc or --bcc";
         if (!is_dropped_from_copies(name))
             kept.append(name, value);
     }
     forget_attempts(kept);
-    member.fields = std::move(kept);
-    own_.properties.headers = member.fields.view();
+    own_.properties.headers = object_.keep(kept.view());
     return {};
 }
 
@@ -171,11 +175,11 @@ std::string json_task_reader::read_expiration(json_member& member) {
     if (member.name == "ttl") {
         std::chrono::milliseconds time{};
         fault = parse_ttl(member.text, time);
-        member.text = std::to_string(time.count());
+        member.text = object_.keep(std::to_string(time.count()));
     } else {
         std::uint64_t time_ms = 0;
         fault = read_whole(member.text, time_ms, std::uint64_t{duration_max.count()});
-        member.text = std::to_string(time_ms);
+        member.text = object_.keep(std::to_string(time_ms));
     }
     own_.properties.expiration = member.text;
     return fault;
@@ -186,7 +190,7 @@ std::string json_task_reader::read_start(const json_member& member) {
         return R"(give either "delay" or "at")";
     timed_at_ = member.at;
     return member.name == "delay" ? parse_duration(member.text, own_.start.delay.emplace())
-                                  : parse_begin(member.text, own_.start.at.emplace());
+                                  : parse_begin(std::string(member.text), own_.start.at.emplace());
 }
 
 std::string json_task_reader::read_routing_key(const json_member& member) {
@@ -198,7 +202,8 @@ std::string json_task_reader::read_routing_key(const json_member& member) {
 
 std::optional<line_fault> json_task_reader::check_whole() const {
     if (!has_body_) {
-        const bool is_listed = std::ranges::count(members_, "body_size", &json_member::name) > 0;
+        const bool is_listed =
+            std::ranges::count(object_.members, "body_size", &json_member::name) > 0;
         return line_fault{0, is_listed ? R"("body" is missing; `ls --json --body` prints it)"
                                        : R"("body" or "body_base64" is missing)"};
     }

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace taskwire::tools::producer {
 
@@ -17,10 +16,12 @@ struct own_settings {
     spec::basic::properties properties;
     std::optional<std::string_view> routing_key;
     task_start start;
+    bool has_any = false;
 };
 
 /// Reads the tasks of --jsonl; docs/json-lines.md has the fields. It does no I/O.
-/// *Lifetimes*: the options are borrowed. settings() refers to the reader, until the next line.
+/// *Lifetimes*: the options are borrowed. body() and settings() refer to the line and the reader,
+/// until the next line.
 class json_task_reader {
   public:
     explicit json_task_reader(const producer_options& options) : options_(options) {}
@@ -28,22 +29,23 @@ class json_task_reader {
     /// Nothing if the line is a task.
     std::optional<line_fault> read(std::string_view line);
 
-    std::string take_body() { return std::move(body_); }
+    std::string_view body() const { return body_; }
     const own_settings& settings() const { return own_; }
 
   private:
     // Each returns what is wrong, "" if nothing is.
     std::string read_member(json_member& member);
-    std::string read_body(json_member& member);
-    std::string read_headers(json_member& member);
+    std::string read_body(const json_member& member);
+    std::string read_headers(const json_member& member);
     std::string read_expiration(json_member& member);
     std::string read_start(const json_member& member);
     std::string read_routing_key(const json_member& member);
     std::optional<line_fault> check_whole() const;
 
     const producer_options& options_;
-    std::vector<json_member> members_;
-    std::string body_;
+    json_object object_;
+    std::string decoded_; // from base64
+    std::string_view body_;
     bool has_body_ = false;
     std::size_t timed_at_ = 0; // the place of the last field with a time
     own_settings own_;

@@ -272,9 +272,9 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
         else if (fault)
             refuse_line(each.body, *fault, std::move(task));
         else if (options_.jsonl)
-            submit(json_.take_body(), std::move(task), &json_.settings());
+            submit(json_.body(), std::move(task), &json_.settings());
         else
-            submit(std::string(each.body), std::move(task));
+            submit(each.body, std::move(task));
     }
 }
 

@@ -89,7 +89,9 @@ class producer {
 
     // producer_messages.cpp: a task becomes a message
     std::string make_id(std::string_view body, std::uint64_t line);
-    void submit(std::string body, tracked_task task, const own_settings* own = nullptr);
+    /// Body: a view, or a string, which is not copied if it is large.
+    template <class Body>
+    void submit(Body body, tracked_task task, const own_settings* own = nullptr);
 
     // producer_outcomes.cpp: outcomes, and the end
     void refuse_line(std::string_view line, const line_fault& fault, tracked_task task);

@@ -19,7 +19,8 @@ std::string producer::make_id(std::string_view body, std::uint64_t line) {
     return uuids_.next();
 }
 
-void producer::submit(std::string body, tracked_task task, const own_settings* own) {
+template <class Body>
+void producer::submit(Body body, tracked_task task, const own_settings* own) {
     const bool has_own = own != nullptr;
     const auto own_id = has_own ? message_id_of(own->properties) : std::nullopt;
     const std::string id = own_id ? std::string(*own_id) : make_id(body, task.line);
@@ -44,9 +45,12 @@ void producer::submit(std::string body, tracked_task task, const own_settings* o
     if (options_.print != print_choice::none)
         task.id = id;
     const std::uint64_t key = tracker_.add(std::move(task));
-    publisher_.publish(method, has_own ? properties_.overlay(own->properties) : common,
-                       std::move(body),
-                       [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
+    publisher_.publish(
+        method, has_own && own->has_any ? properties_.overlay(own->properties) : common,
+        std::move(body), [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
 }
+
+template void producer::submit(std::string, tracked_task, const own_settings*);
+template void producer::submit(std::string_view, tracked_task, const own_settings*);
 
 } // namespace taskwire::tools::producer

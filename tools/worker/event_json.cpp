@@ -1,9 +1,8 @@
 #include <worker/event_json.hpp>
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 #include <nlohmann/json.hpp>
 
-#include <array>
 #include <chrono>
 #include <ctime>
 
@@ -14,10 +13,7 @@ namespace {
 std::string time_stamp() {
     const auto now = std::chrono::system_clock::now();
     const std::time_t seconds = std::chrono::system_clock::to_time_t(now);
-    std::tm parts{};
-    std::array<char, 32> text{};
-    std::strftime(text.data(), text.size(), "%FT%T", ::gmtime_r(&seconds, &parts));
-    return fmt::format("{}.{:03}Z", text.data(),
+    return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds),
                        now.time_since_epoch() / std::chrono::milliseconds{1} % 1000);
 }
 
