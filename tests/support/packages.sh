@@ -30,7 +30,7 @@ packages_of() {
     tests)
         echo doctest-dev libpugixml-dev amqp-specs amqp-tools openssl python3-pika procps \
             libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 clang-tidy-19 \
-            debootstrap faketime shellcheck flake8 lowdown man-db zsh fish lintian busybox-static \
+            debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish lintian busybox-static \
             python3-kubernetes python3-yaml git iproute2 prometheus
         echo microsocks tinyproxy-bin socat
         ;;

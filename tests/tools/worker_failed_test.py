@@ -364,11 +364,14 @@ class SlowDisk(OwnBrokerCase, FailedCase):
         worker = self.start("-vv", "--prefetch", "500", "--drain-timeout", "1ms", self.queue)
         self.hear(worker, "run 500 ")
         self.slow_down()
+        settle = "{rabbit_fifo_client, settle, 3}"  # whether one is forgotten depends on timing
+        self.node.call(f"1 = erlang:trace_pattern({settle}, true, [call_count]).")
         worker.send_signal(signal.SIGTERM)
         self.hear(worker, "0 written")
         self.assertEqual(worker.wait(timeout=PATIENCE_S), 75)
         self.publish(b"", b"")  # two writes later the queue knows of the worker's end
         self.assertEqual(self.count(), 502)
+        self.node.call(f"{{_, N}} = erlang:trace_info({settle}, call_count), {{N, true}} = {{N, N < 32}}.")
 
     def test_what_was_retried_has_left_the_failed_queue(self):
         self.declare_failed()

@@ -1,6 +1,7 @@
 """The recipe for Conan 2. It builds the source tree that it is in."""
 import pathlib
 import re
+from typing import Any
 
 from conan import ConanFile
 from conan.tools.build import check_min_cppstd
@@ -13,7 +14,7 @@ class Taskwire(ConanFile):
     description = "AMQP 0-9-1 client for RabbitMQ, for C++20"
     package_type = "static-library"
     settings = "os", "arch", "compiler", "build_type"
-    options = {"asio": ["standalone", "boost"]}
+    options: Any = {"asio": ["standalone", "boost"]}  # Conan replaces it by the chosen values
     default_options = {"asio": "standalone"}
 
     def _tree(self) -> pathlib.Path:
@@ -21,7 +22,7 @@ class Taskwire(ConanFile):
 
     def set_version(self) -> None:
         project = (self._tree() / "CMakeLists.txt").read_text(encoding="utf-8")
-        self.version = re.search(r"project\(taskwire VERSION (\S+)", project)[1]
+        self.version = re.findall(r"project\(taskwire VERSION (\S+)", project)[0]
 
     def export_sources(self) -> None:
         for pattern in ("CMakeLists.txt", "proto/*", "lib/*", "tools/packaging/*"):

@@ -232,8 +232,9 @@ bool broker::is_idle() const {
 }
 
 bool broker::has_leases() const {
-    return std::any_of(queues_.begin(), queues_.end(),
-                       [](const auto& each) { return is_lease(each.first); });
+    return std::any_of(queues_.begin(), queues_.end(), [this](const auto& each) {
+        return is_lease(each.first) && !orphans_.contains(each.first);
+    });
 }
 
 } // namespace taskwire::simulation::tasks

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include <desk/delay.hpp>
@@ -100,6 +101,9 @@ class broker {
     /// Since when that queue of tasks has had its first one ready; `never` if it is empty.
     time_point ready_since(std::size_t number) const;
     bool is_idle() const;
+    /// The worker that has declared this lease is killed: nobody need remove its queue.
+    void orphan(const std::string& lease) { orphans_.insert(lease); }
+    /// But for orphans.
     bool has_leases() const;
 
     /// All queues of tasks in one row: its plan says to which a task belongs.
@@ -132,6 +136,7 @@ class broker {
     task_book& book_;
     settings how_;
     std::map<std::string, queue> queues_;
+    std::set<std::string> orphans_;
     std::map<std::uint64_t, unacked> unacked_;
     std::map<session, consumer> consumers_;
     time_point full_until_;

@@ -118,8 +118,11 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
     for (const task_number each : members) {
         const message& what = taken_.at(each).what;
         const auto& plan = book_.plan(what.task);
-        if (plan.is_deadly)
+        if (plan.is_deadly) {
+            for (const std::string& lease : leases_)
+                host_.orphan(lease);
             return on_death_();
+        }
         if (what.attempt <= plan.failure_count)
             return end_run(task,
                            {.what = tools::desk::verdict::failed, .exit_status = plan.exit_status});

@@ -107,6 +107,7 @@ class worker {
     std::map<task_number, taken_task> taken_;
     std::map<task_number, std::uint64_t> runs_; ///< commands that run: each has a number of its own
     std::map<task_number, std::uint64_t> copies_; ///< on their way, likewise
+    std::vector<std::string> leases_;             ///< all that it has declared
     std::uint64_t last_number_ = 0;
     time_point armed_for_ = never;
     bool is_busy_ = false;

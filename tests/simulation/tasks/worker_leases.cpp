@@ -17,7 +17,7 @@ void worker::obey(const order::lease& what) {
     copy.lost_runs = what.lost_runs;
     copy.is_marked = true;
     if (what.what == step::declare)
-        answer->queue = "lease." + std::to_string(all_.roll.next());
+        answer->queue = leases_.emplace_back("lease." + std::to_string(all_.roll.next()));
     const auto time = options_.desk.lease_time;
     output_.call(
         [=, this, &host = host_, by = output_.session()] {

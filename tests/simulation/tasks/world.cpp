@@ -27,8 +27,7 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
     const bool has_delayed = roll.chance(40);
     // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
     // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
-    // a task
-    // early forgets its lost runs.
+    // a task early forgets its lost runs.
     const bool has_deadly = roll.chance(20) && !(in_peace && has_long) && !must_live;
     for (auto& each : plans) {
         each.is_deadly = has_deadly && roll.chance(20);
@@ -105,8 +104,7 @@ class task_world {
                      options_.desk.retries);
         for (const auto& each : workers_)
             each->judge();
-        check(!is_peace() || book_->has_deadly() || !host_->has_leases(),
-              "no lease leaves a queue behind");
+        check(!is_peace() || !host_->has_leases(), "no lease leaves a queue behind");
         return {all_.log.hash(), events, all_.time.now() - begin};
     }
 
