@@ -37,7 +37,7 @@ json to_json(const field_value& value) {
         return *number;
     if (const auto text = value.as_string())
         return std::string(*text);
-    if (const auto number = value.as_decimal())
+    if (const auto number = value.as_decimal()) // std::pow would make each start load libm
         return std::stod(fmt::format("{}e-{}", number->unscaled, number->scale));
     if (const auto instant = value.as_timestamp())
         return instant->seconds;

@@ -7,9 +7,8 @@ namespace taskwire::detail {
 /// The rule by which a blocking caller writes half of its window early.
 ///
 /// If a whole window of messages or acknowledgements shares one write, caller and broker wait for
-/// each other in turn. With two halves under way, both work at once. But where the
-/// answers to both come together all the same, the second write is wasted; then it is tried only at
-/// intervals.
+/// each other in turn. With two halves under way, both work at once. But where the answers to both
+/// come together all the same, the second write is wasted; then it is tried only at intervals.
 class window_halves {
   public:
     /// Counts an item. True if it completes a half that is to be written at once.
