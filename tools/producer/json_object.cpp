@@ -158,7 +158,7 @@ class object_splitter {
             return true;
         if (headers_.empty())
             return end_value(nullptr);
-        level ended = std::move(headers_.back());
+        const level ended = std::move(headers_.back());
         headers_.pop_back();
         if (!headers_.empty())
             return ended.is_object ? end_value(ended.fields) : end_value(ended.values);
