@@ -34,9 +34,8 @@ delay_left reckon_delay(std::chrono::milliseconds by_clock, std::optional<delay_
     if (!note)
         return {by_clock};
     const std::chrono::milliseconds rung = from ? from->rung : 0ms;
-    if (by_clock > note->due_in + rung + clock_tolerance) // more than it had before: a wrong clock
-        return {.time = note->due_in, .note = note};
-    if (by_clock > note->due_in) // a policy may have shortened the rung
+    const bool has_grown = by_clock > note->due_in + rung + clock_tolerance; // a wrong clock
+    if (by_clock > note->due_in && !has_grown) // a policy may have shortened the rung
         return {.time = by_clock, .note = delay_note{by_clock}};
     std::chrono::milliseconds at_most = note->due_in;
     if (from) {
@@ -44,6 +43,8 @@ delay_left reckon_delay(std::chrono::milliseconds by_clock, std::optional<delay_
         note->due_at = std::min(note->due_at.value_or(due_at), due_at);
         at_most = std::min(at_most, *note->due_at - from->at);
     }
+    if (has_grown)
+        return {.time = at_most, .note = note};
     if (at_most <= 0ms || at_most - by_clock <= clock_tolerance)
         return {.time = by_clock, .note = note};
     // The task has waited for a worker, or a clock is wrong. The next rung tells the broker's time.

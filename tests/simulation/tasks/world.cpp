@@ -260,7 +260,8 @@ outcome run(std::uint64_t seed, bool tracing) {
 
 std::span<const regression> regressions() {
     static constexpr std::array found{
-        regression{297514096656979, "a task of a failed batch was dropped with its lease"}};
+        regression{297514096656979, "a task of a failed batch was dropped with its lease"},
+        regression{1040298, "a clock that is behind sent an overdue task through all its rungs"}};
     return found;
 }
 
