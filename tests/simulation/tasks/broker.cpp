@@ -62,8 +62,11 @@ bool broker::publish(const std::string& name, message what) {
 void broker::put(const std::string& name, message what) {
     auto& to = queues_.at(name);
     if (what.expires_at == never && to.time.count() > 0) {
-        const auto time =
-            what.expiration.count() > 0 ? std::min(what.expiration, to.time) : to.time;
+        auto time = to.time;
+        if (what.expiration.count() > 0)
+            time = std::min(time, what.expiration);
+        else if (!is_lease(name))
+            time = std::min(time, how_.rung_time_max);
         what.expires_at = time_.now() + time;
     }
     what.ready_at = time_.now();

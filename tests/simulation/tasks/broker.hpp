@@ -13,6 +13,7 @@
 #include <desk/queue_counts.hpp>
 
 #include <simulation/tasks/book.hpp>
+#include <simulation/tasks/delay_record.hpp>
 #include <simulation/tasks/timeline.hpp>
 
 namespace taskwire::simulation::tasks {
@@ -28,7 +29,7 @@ struct message {
     std::chrono::milliseconds expiration{0};   ///< 0: its queue's
     std::optional<time_point> not_before = {}; ///< by the producer's clock
     std::optional<tools::delay_note> delay = {};
-    std::chrono::milliseconds waited{0}; ///< in the rungs of its delay; for the judge
+    delay_record record = {}; ///< no header
 
     // the broker's own
     bool is_redelivered = false;
@@ -62,6 +63,8 @@ class broker {
         bool counts_deliveries = true; ///< the queue of tasks is a quorum queue
         bool forgives_returns = false; ///< it does not count those (RabbitMQ 4.3)
         duration ack_timeout{};        ///< of consumers; 0: none
+        /// A policy sends delayed tasks back from their rungs after it.
+        std::chrono::milliseconds rung_time_max = std::chrono::milliseconds::max();
     };
 
     broker(timeline& time, task_book& book, const settings& how);

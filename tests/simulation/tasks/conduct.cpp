@@ -142,9 +142,6 @@ void conduct::see(const order::copy& what) {
     const task_plan& plan = book_.plan(task.task);
     if (what.to == order::copy_place::own_queue)
         check(what.ran_for || !task.is_redelivered, "a task that may have run says so");
-    if (what.is_vital)
-        check(task.waited + what.rung <= plan.delay + 1s,
-              "no task waits in rungs for longer than its delay");
     if (!what.failure || what.lost_runs >= options_.retries.lost_run_count_max)
         return;
     const auto& times = options_.retries.delays.times;

@@ -84,7 +84,7 @@ void worker::await_end(int steps_left) {
 // --- what happens
 
 void worker::on_delivery(std::size_t channel, broker::session by, const delivery& next) {
-    const message& what = next.what;
+    message what = next.what;
     tools::desk::task_facts facts{
         .id = std::to_string(what.task),
         .identity = {.id = book_.plan(what.task).has_id ? std::to_string(what.task) : "",
@@ -98,10 +98,14 @@ void worker::on_delivery(std::size_t channel, broker::session by, const delivery
         .is_again = what.is_redelivered || what.is_marked,
         .lease = what.lease,
         .fits_batch = book_.plan(what.task).fits_batch};
-    if (what.not_before)
+    if (what.not_before) {
+        const auto by_clock =
+            std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error);
         facts.delay = tools::reckon_delay(
-            std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error),
-            options_.is_of_format_1 ? std::nullopt : what.delay, what.death);
+            by_clock, options_.is_of_format_1 ? std::nullopt : what.delay, what.death);
+        what.record.on_delivery(book_.plan(what.task), what.death ? what.death->rung : 0ms,
+                                by_clock, self_.now());
+    }
     if (!options_.counts_deliveries)
         facts.told.counted.reset();
     const auto task = desk_.delivered(channel, std::move(facts), self_.now());
@@ -245,7 +249,7 @@ void worker::obey(const order::copy& what) {
     copy.is_marked = copy.is_marked || copy.is_redelivered || what.ran_for;
     copy.delay = what.delay;
     if (what.is_vital)
-        copy.waited += what.rung;
+        copy.record.on_rung(book_.plan(copy.task), what.rung, self_.now());
     if (what.lost_runs > 0)
         copy.lost_runs = what.lost_runs;
     if (what.retry_in)

@@ -49,7 +49,7 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
 class task_world {
   public:
     task_world(std::uint64_t seed, bool tracing)
-        : all_{.time = {}, .roll = dice{seed}, .log = transcript{tracing}} {
+        : all_{.time = {}, .roll = dice{seed}, .log = transcript{tracing}}, skew_{~seed} {
         auto& roll = all_.roll;
         all_.latency_max =
             roll.chance(30) ? duration{0} : roll.between(duration{1ms}, duration{300ms});
@@ -76,7 +76,8 @@ class task_world {
         host_ = std::make_unique<tasks::broker>(
             all_.time, *book_,
             tasks::broker::settings{options_.counts_deliveries, roll.chance(50),
-                                    options_.is_broker_patient ? 0ms : ack_deadline});
+                                    options_.is_broker_patient ? 0ms : ack_deadline,
+                                    draw_rung_time_max()});
         std::vector<std::string> rungs;
         for (const auto each : tools::with_delay_rungs(desk.retries.delays.times)) {
             rungs.push_back(tasks::rung_of(each));
@@ -134,24 +135,38 @@ class task_world {
         return !has_wrong_clocks_ || all_.roll.chance(50) ? 0h : all_.roll.chance(50) ? 1h : -1h;
     }
 
+    /// By so much a worker's clock is behind besides, on both sides of what the desk can tell.
+    duration draw_clock_lag() {
+        return has_wrong_clocks_ && skew_.chance(25) ? skew_.between(duration{0}, duration{10min})
+                                                     : 0s;
+    }
+
+    /// Only a right clock tells that a rung was too short.
+    milliseconds draw_rung_time_max() {
+        return !has_wrong_clocks_ && skew_.chance(20) ? milliseconds{skew_.between(500, 30'000)}
+                                                      : milliseconds::max();
+    }
+
     /// As the producer does.
     void publish(std::uint32_t task) {
         const milliseconds delay = book_->plan(task).delay;
         const tools::delay_step first = tools::next_delay_step(delay);
         const bool has_rung = first.what == tools::delay_step::kind::rung;
-        tasks::message what{.task = task, .lease = {}, .waited = has_rung ? first.time : 0s};
+        const milliseconds rung = has_rung ? first.time : 0s;
+        tasks::message what{.task = task, .lease = {}};
         if (delay > 0s) {
             what.not_before = all_.time.now() + delay + draw_clock_error();
-            what.delay = tools::delay_note{delay - what.waited};
+            what.delay = tools::delay_note{delay - rung};
+            what.record.on_rung(book_->plan(task), rung, all_.time.now());
         }
-        host_->publish(has_rung ? tasks::rung_of(first.time) : tasks::broker::tasks, what);
+        host_->publish(has_rung ? tasks::rung_of(rung) : tasks::broker::tasks, what);
     }
 
     /// Workers of one queue differ in their versions and in some options.
     void start(std::size_t number) {
         auto& roll = all_.roll;
         tasks::worker_options own = options_;
-        own.clock_error = draw_clock_error();
+        own.clock_error = draw_clock_error() - draw_clock_lag();
         own.is_of_format_1 = !has_wrong_clocks_ && roll.chance(30);
         own.desk.kills_on_loss = !has_thief_ && roll.chance(15);
         if (!has_thief_ && fault_count_ > 0 && roll.chance(15))
@@ -241,6 +256,7 @@ class task_world {
     }
 
     tasks::surroundings all_;
+    dice skew_; ///< for clocks and rungs; a further roll of `all_` would change each regression
     tasks::worker_options options_;
     std::unique_ptr<tasks::task_book> book_;
     std::unique_ptr<tasks::broker> host_;
