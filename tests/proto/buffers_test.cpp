@@ -3,10 +3,16 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <cstring>
 #include <random>
 #include <string>
 #include <string_view>
+
+#ifdef __linux__
+#include <sys/mman.h>
+#include <unistd.h>
+#endif
 
 using taskwire::proto::byte_buffer;
 using taskwire::proto::input_buffer;
@@ -91,6 +97,31 @@ TEST_CASE("an input buffer holds what was not consumed and grows only when full"
     buffer.clear();
     CHECK(buffer.unread().empty());
 }
+
+TEST_CASE("a copy of an input buffer has the unread bytes for itself") {
+    input_buffer buffer{8};
+    put(buffer, "0123456789");
+    buffer.consume(4);
+    input_buffer copy = buffer;
+    CHECK(copy.prepare().size() == 10);
+    put(copy, "ab");
+    CHECK(buffer.unread() == "456789");
+    buffer = copy;
+    copy.clear();
+    CHECK(buffer.unread() == "456789ab");
+}
+
+#ifdef __linux__
+TEST_CASE("an input buffer touches no page before a read does") {
+    input_buffer buffer{std::size_t{64} << 20U}; // above every M_MMAP_THRESHOLD of mallopt(3)
+    const auto room = buffer.prepare();
+    char* page = &room[room.size() / 2];
+    page -= reinterpret_cast<std::uintptr_t>(page) % static_cast<std::uintptr_t>(getpagesize());
+    unsigned char state = 0;
+    REQUIRE(mincore(page, 1, &state) == 0);
+    CHECK((state & 1U) == 0);
+}
+#endif
 
 TEST_CASE("what is queued during a write leaves with the next one") {
     output_queue queue;
