@@ -137,9 +137,9 @@ void append_body_member(std::string& out, std::string_view body) {
 
 void append_task_line(std::string& out, const delivery& task) {
     tail end(out);
-    const auto add = [&end](const auto& name, const auto& value) {
+    const auto add = [&end]<std::size_t Size>(const char(&name)[Size], const auto& value) {
         if (value)
-            append_value(end << ",\"" << std::string_view(name, sizeof name - 1) << "\":", *value);
+            append_value(end << ",\"" << std::string_view(name, Size - 1) << "\":", *value);
     };
     const spec::basic::properties properties = task.properties();
     append_body(end << "{", task.body());
