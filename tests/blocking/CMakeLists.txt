@@ -5,7 +5,7 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 
-add_executable(blocking_test broker_test.cpp scripted_test.cpp)
+add_executable(blocking_test broker_test.cpp scripted_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
 add_test(NAME blocking.scripted COMMAND blocking_test --test-suite=scripted)
 set_tests_properties(blocking.scripted PROPERTIES

@@ -1,68 +1,9 @@
 #include <thread>
 
-#include "server.hpp"
-#include "support.hpp"
+#include "played.hpp"
 
 /// Blocking calls against a server that the test plays: silence, losses, the order of answers.
 namespace taskwire::test {
-namespace {
-
-namespace basic = spec::basic;
-
-/// With this the client's own thread does nothing: callers must do all.
-constexpr blocking::timing no_deputy{.linger = 1h};
-
-client_options options_at(std::uint16_t port, client_options options = {}) {
-    options.connect.endpoints = {{"127.0.0.1", port, false}};
-    options.connect.protocol.close_timeout = 1ms; // most tests do not answer the close
-    options.recovery.stable_after = 0ms;
-    return options;
-}
-
-struct played {
-    explicit played(const blocking::timing& times = {}, const client_options& options = {}) {
-        auto opening =
-            aside([&] { return blocking::client{options_at(listener.port(), options), times}; });
-        accept();
-        near = opening.get();
-    }
-    ~played() {
-        if (near)
-            near->close();
-    }
-    void accept() {
-        far = listener.accept();
-        far.open();
-    }
-    blocking::publisher open_publisher(const publisher_options& options = {}) {
-        auto opening = aside([&] { return near->open_publisher(options); });
-        const auto channel = far.open_channel();
-        far.expect<spec::confirm::select>();
-        far.send(channel, spec::confirm::select_ok{});
-        return opening.get();
-    }
-    blocking::consumer open_consumer() {
-        auto opening = aside([&] { return near->open_consumer("q", {.prefetch_count = 9}); });
-        accept_consumer();
-        return opening.get();
-    }
-    void accept_consumer() {
-        const auto channel = far.open_channel();
-        far.expect<basic::qos>();
-        far.send(channel, basic::qos_ok{});
-        far.expect<basic::consume>();
-        far.send(channel, basic::consume_ok{"c"});
-    }
-    void deliver(std::uint64_t tag, std::string_view body) {
-        far.send_message(1, basic::deliver{"c", tag, false, "", "q"}, {}, body);
-    }
-
-    server listener;
-    peer far;
-    std::optional<blocking::client> near;
-};
-
-} // namespace
 
 TEST_SUITE_BEGIN("scripted");
 
@@ -183,61 +124,6 @@ TEST_CASE("one confirm wakes a hundred threads") {
     with.far.send(1, basic::ack{100, true});
     for (auto& each : calls)
         CHECK(each.get().confirmed());
-}
-
-TEST_CASE("a batch's messages leave without a further call") {
-    played with;
-    const blocking::batch batch{with.open_publisher()};
-    for (const auto* body : {"a", "b", "c"}) {
-        batch.publish({}, {}, body);
-        CHECK(with.far.expect_message().body == body);
-    }
-}
-
-TEST_CASE("a batch waits for its window, writes once, and names what is not confirmed") {
-    played with{no_deputy};
-    const blocking::batch batch{with.open_publisher({.unconfirmed_count_max = 3})};
-    for (const auto index : {0U, 1U, 2U})
-        CHECK(batch.publish({}, {}, "m") == index);
-    CHECK(!with.far.has_next_frame());
-    CHECK(says(thrown_by([&] { return batch.publish({}, {}, "m", 5ms); }), "room"));
-    CHECK(thrown_by([&] { return batch.wait(5ms); }).code() == errc::request_timed_out);
-    for (int i = 0; i < 3; ++i)
-        with.far.expect_message();
-    with.far.send(1, basic::nack{3});
-    with.far.send(1, basic::ack{2});
-    with.far.send(1, basic::nack{1});
-    const auto failed = batch.wait();
-    REQUIRE(failed.size() == 2);
-    CHECK(failed[0].index == 0);
-    CHECK(failed[1].index == 2);
-    CHECK(batch.publish({.routing_key = std::string(256, 'x')}, {}, "m") == 3);
-    CHECK(batch.take_unconfirmed().at(0).outcome.code() == errc::string_too_long);
-}
-
-TEST_CASE("a batch writes half of its window early, but seldom while that is in vain") {
-    played with{no_deputy};
-    const blocking::batch batch{with.open_publisher({.unconfirmed_count_max = 2})};
-    std::uint64_t count = 0;
-    const auto publish = [&] { count = batch.publish({}, {}, "m") + 1; };
-    const auto confirm_while_it_waits = [&](int unread, std::uint64_t left_open) {
-        const auto last = count - left_open;
-        const auto next = aside(publish);
-        while (unread-- > 0)
-            with.far.expect_message();
-        with.far.send(1, basic::ack{last, true});
-    };
-    publish();
-    for (int window = 1; window < 8; ++window) {
-        CHECK(!with.far.has_next_frame());
-        publish();
-        confirm_while_it_waits(2, 0);
-    }
-    with.far.expect_message(); // the eighth window is tried in halves
-    publish();
-    confirm_while_it_waits(1, 1);
-    confirm_while_it_waits(1, 1);
-    with.far.expect_message(); // the answers come apart
 }
 
 TEST_CASE("the last handle waits for outcomes, then closes in good order") {

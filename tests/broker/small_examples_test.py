@@ -115,6 +115,35 @@ class Programs(Case):
         channel.basic_publish("", "events", "c")
         self.assertEqual(self.start(PROGRAM, "stream", URL).stdout.readline(), "c\n")
 
+    @unittest.skipUnless(os.environ.get("TASKWIRE_TEST_LONG") == "1", "it boots a broker twice")
+    def test_stream_through_a_restart_of_the_broker(self):
+        def publish(body):
+            with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+                channel = connection.channel()
+                channel.confirm_delivery()
+                channel.queue_declare("events", durable=True, arguments={"x-queue-type": "stream"})
+                channel.basic_publish("", "events", body)
+
+        def has_leader():  # RabbitMQ 3.10 takes connections before its streams are back
+            with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+                try:
+                    return connection.channel().queue_declare("events", passive=True)
+                except pika.exceptions.ChannelClosedByBroker as closed:
+                    self.assertIn("down or inaccessible", closed.reply_text)
+                    return False
+
+        node = self.folder / "node"
+        self.addCleanup(broker, "stop", node)
+        subprocess.run([BROKER_SH, "start", node], check=True, timeout=PATIENCE_S)
+        url = broker("url", node)
+        publish("a")
+        follower = self.start(PROGRAM, "stream", url)
+        self.assertEqual(follower.stdout.readline(), "a\n")
+        subprocess.run([BROKER_SH, "restart", node], check=True, timeout=PATIENCE_S)
+        wait_until(has_leader)
+        publish("b")
+        self.assertEqual(follower.stdout.readline(), "b\n")
+
     def test_topics(self):
         self.assertEqual(self.output("topics"), "net.error: news\ndisk.sda.info: news\n")
 

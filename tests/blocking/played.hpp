@@ -1,0 +1,64 @@
+#pragma once
+
+#include "server.hpp"
+#include "support.hpp"
+
+namespace taskwire::test {
+
+namespace basic = spec::basic;
+
+/// With this the client's own thread does nothing: callers must do all.
+inline constexpr blocking::timing no_deputy{.linger = 1h};
+
+inline client_options options_at(std::uint16_t port, client_options options = {}) {
+    options.connect.endpoints = {{"127.0.0.1", port, false}};
+    options.connect.protocol.close_timeout = 1ms; // most tests do not answer the close
+    options.recovery.stable_after = 0ms;
+    return options;
+}
+
+/// A blocking client, and the server at its other end that a test plays.
+struct played {
+    explicit played(const blocking::timing& times = {}, const client_options& options = {}) {
+        auto opening =
+            aside([&] { return blocking::client{options_at(listener.port(), options), times}; });
+        accept();
+        near = opening.get();
+    }
+    ~played() {
+        if (near)
+            near->close();
+    }
+    void accept() {
+        far = listener.accept();
+        far.open();
+    }
+    blocking::publisher open_publisher(const publisher_options& options = {}) {
+        auto opening = aside([&] { return near->open_publisher(options); });
+        const auto channel = far.open_channel();
+        far.expect<spec::confirm::select>();
+        far.send(channel, spec::confirm::select_ok{});
+        return opening.get();
+    }
+    blocking::consumer open_consumer() {
+        auto opening = aside([&] { return near->open_consumer("q", {.prefetch_count = 9}); });
+        accept_consumer();
+        return opening.get();
+    }
+    void accept_consumer() {
+        const auto channel = far.open_channel();
+        far.expect<basic::qos>();
+        far.send(channel, basic::qos_ok{});
+        far.expect<basic::consume>();
+        far.send(channel, basic::consume_ok{"c"});
+    }
+    void deliver(std::uint64_t tag, std::string_view body) {
+        far.send_message(1, basic::deliver{"c", tag, false, "", "q"}, {}, body);
+    }
+
+    server listener;
+    peer far;
+    std::optional<blocking::client> near;
+};
+
+} // namespace taskwire::test
