@@ -60,6 +60,7 @@ TEST_CASE("a batch writes half of its window early, but seldom while that is in 
     with.far.expect_message(); // the answers come apart
 }
 
+// Those of a slow caller leave even earlier: see session::early_write_after.
 TEST_CASE("a consumer writes the acknowledgements of half of its window early") {
     played with{no_deputy};
     const auto consumer = with.open_consumer(); // with a window of nine
@@ -67,10 +68,8 @@ TEST_CASE("a consumer writes the acknowledgements of half of its window early") 
     for (std::uint64_t tag = 1; tag <= 9; ++tag)
         with.deliver(tag, "m");
     const auto publisher = with.open_publisher(); // its answers come behind all deliveries
-    for (int i = 0; i < 4; ++i) {
-        CHECK(!with.far.has_next_frame());
+    for (int i = 0; i < 4; ++i)
         CHECK(consumer.ack(consumer.next().value()) == settle_result::sent);
-    }
     for (std::uint64_t tag = 1; tag <= 4; ++tag)
         CHECK(with.far.expect<basic::ack>()->delivery_tag == tag);
 }
