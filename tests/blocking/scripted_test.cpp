@@ -129,12 +129,13 @@ TEST_CASE("one confirm wakes a hundred threads") {
 TEST_CASE("the last handle waits for outcomes, then closes in good order") {
     played with;
     blocking::batch{with.open_publisher()}.publish({}, {}, "last");
-    const auto ending = aside([&] { with.near.reset(); });
+    auto ending = aside([&] { with.near.reset(); });
     CHECK(with.far.expect_message().body == "last");
     with.far.send(1, basic::ack{1});
     with.far.expect<spec::channel::close>();
     with.far.send(1, spec::channel::close_ok{});
     with.far.expect<spec::connection::close>();
+    ending.get();
 }
 
 TEST_CASE("the last handle gives up on a silent broker") {

@@ -42,10 +42,11 @@ TEST_CASE("a batch writes half of its window early, but seldom while that is in 
     const auto publish = [&] { count = batch.publish({}, {}, "m") + 1; };
     const auto confirm_while_it_waits = [&](int unread, std::uint64_t left_open) {
         const auto last = count - left_open;
-        const auto next = aside(publish);
+        auto next = aside(publish);
         while (unread-- > 0)
             with.far.expect_message();
         with.far.send(1, basic::ack{last, true});
+        next.get();
     };
     publish();
     for (int window = 1; window < 8; ++window) {
