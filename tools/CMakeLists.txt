@@ -36,8 +36,8 @@ taskwire_add_room(units
 taskwire_add_room(desk
     SOURCES delay.cpp desk.cpp desk_batches.cpp desk_channels.cpp desk_copies.cpp desk_ends.cpp
         desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp end_status.cpp
-        finished_tasks.cpp ladder.cpp lease_course.cpp lease_state.cpp overtaken_tasks.cpp
-        recognition.cpp rota.cpp)
+        finished_tasks.cpp idle_watch.cpp ladder.cpp lease_course.cpp lease_state.cpp
+        overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)
@@ -74,11 +74,11 @@ taskwire_add_room(producer
         records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES bodies.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp event_json.cpp
-        event_text.cpp file_name.cpp hand.cpp idle_watch.cpp intake.cpp leasing.cpp lookout.cpp
-        metadata.cpp options.cpp output_shape.cpp parking.cpp run.cpp rungs.cpp statistics.cpp
-        substitution.cpp supply_options.cpp task.cpp task_copy.cpp task_environment.cpp task_run.cpp
-        verdict.cpp waiting_tasks.cpp worker.cpp worker_empty.cpp worker_ends.cpp worker_finish.cpp
+    SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
+        event_json.cpp event_text.cpp file_name.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
+        metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
+        statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
+        task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check

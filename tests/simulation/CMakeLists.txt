@@ -21,8 +21,8 @@ add_test(NAME simulation-regressions COMMAND simulate --regressions)
 
 if(TARGET taskwire_tools_desk)
     add_executable(simulate_tasks main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
-        tasks/line.cpp tasks/worker.cpp tasks/worker_channels.cpp
-    tasks/worker_leases.cpp tasks/world.cpp)
+        tasks/end_conduct.cpp tasks/line.cpp tasks/worker.cpp tasks/worker_bodies.cpp
+        tasks/worker_channels.cpp tasks/worker_end.cpp tasks/worker_leases.cpp tasks/world.cpp)
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto)
     target_link_libraries(simulate_tasks PRIVATE taskwire_tools_desk)

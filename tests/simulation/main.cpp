@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <exception>
 #include <random>
 #include <string_view>
 #include <vector>
@@ -45,7 +46,7 @@ bool live(std::uint64_t seed, bool repeat, bool tracing, tally& sum) {
             return true;
         std::printf("seed %llu: not the same when it is repeated\n",
                     static_cast<unsigned long long>(seed));
-    } catch (const taskwire::simulation::failure& broken) {
+    } catch (const std::exception& broken) { // a promise, or what a machine must never throw
         std::printf("seed %llu: broken: %s\n", static_cast<unsigned long long>(seed),
                     broken.what());
     }

@@ -26,8 +26,8 @@ taskwire_add_room_test(broker
     task_line_test.cpp)
 taskwire_add_room_test(desk
     breaker_test.cpp channel_choice_test.cpp copy_attempts_test.cpp crash_evidence_test.cpp
-    delay_test.cpp desk_test.cpp expected_tasks_test.cpp lease_course_test.cpp lease_state_test.cpp
-    recognition_test.cpp rota_test.cpp)
+    delay_test.cpp desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
+    lease_state_test.cpp recognition_test.cpp rota_test.cpp shift_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     add_test(NAME tools.desk-boundary COMMAND ../proto/boundary_test.sh
         $<TARGET_FILE:taskwire_tools_desk> ${CMAKE_NM}
@@ -39,7 +39,7 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     bodies_test.cpp command_output_test.cpp early_tasks_test.cpp event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
-    health_test.cpp idle_watch_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp substitution_test.cpp
+    health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp substitution_test.cpp
     task_copy_test.cpp task_environment_test.cpp task_test.cpp verdict_test.cpp
     waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)

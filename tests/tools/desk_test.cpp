@@ -1,96 +1,10 @@
+#include "office.hpp"
+
 #include <desk/desk.hpp>
 
 #include <doctest/doctest.h>
 
-#include <string>
-#include <variant>
-#include <vector>
-
 namespace taskwire::tools::desk {
-
-using namespace std::chrono_literals;
-using event = task_event::kind;
-using settlement = order::settle::how;
-
-namespace {
-
-/// A desk whose orders are read, and carried out, by the test.
-struct office {
-    explicit office(desk_options how = {}) : tasks(how) {
-        for (std::size_t each = 0; each < how.channel_count; ++each)
-            tasks.channel_is(each, channel_phase::consuming, now);
-        read();
-    }
-
-    /// What it orders next; what came before and was not looked at is forgotten.
-    office& read() {
-        orders.clear();
-        while (auto next = tasks.poll())
-            orders.push_back(*std::move(next));
-        return *this;
-    }
-    template <class Order>
-    std::vector<Order> all() const {
-        std::vector<Order> result;
-        for (const any_order& each : orders)
-            if (const auto* found = std::get_if<Order>(&each))
-                result.push_back(*found);
-        return result;
-    }
-    template <class Order>
-    Order one() const {
-        const auto found = all<Order>();
-        REQUIRE(found.size() == 1);
-        return found.front();
-    }
-    bool tells(event what) const {
-        for (const auto& each : all<order::tell>())
-            if (each.what.what == what)
-                return true;
-        return false;
-    }
-    /// Where an order stands among the others.
-    template <class Order>
-    std::size_t place() const {
-        std::size_t result = 0;
-        while (result < orders.size() && !std::holds_alternative<Order>(orders[result]))
-            ++result;
-        return result;
-    }
-
-    delivery_number deliver(const std::string& id, std::size_t channel = 0,
-                            std::uint64_t attempt = 1, bool is_again = false) {
-        const auto number = tasks.delivered(
-            channel, {.id = id, .identity = {.id = id, .attempt = attempt}, .is_again = is_again},
-            now);
-        read();
-        return number;
-    }
-    office& end(delivery_number task, verdict what = verdict::done) {
-        tasks.ended(task, {.what = what, .error = "exit status 1", .exit_status = 1}, now);
-        return read();
-    }
-    office& copy(delivery_number task, copy_result how = copy_result::kept) {
-        tasks.copied(task, how, now);
-        return read();
-    }
-    office& after(std::chrono::milliseconds time) {
-        now += time;
-        if (tasks.deadline() <= now)
-            tasks.on_deadline(now);
-        return read();
-    }
-
-    desk tasks;
-    time_point now{1h};
-    std::vector<any_order> orders;
-};
-
-desk_options with_slots(std::size_t count) {
-    return {.slot_count = count, .channel_count = count};
-}
-
-} // namespace
 
 TEST_SUITE("a desk") {
     TEST_CASE("runs a task, and acknowledges it when it is done") {
@@ -276,6 +190,44 @@ TEST_SUITE("a desk") {
         const auto task = at.tasks.delivered(0, {.id = "a", .delay = {2h}}, at.now);
         at.copy(task, copy_result::not_kept).after(24min);
         CHECK(at.one<order::copy>().to == order::copy_place::own_queue);
+    }
+
+    TEST_CASE("requeues an early task at its end if it may not publish") {
+        office at;
+        const auto task = at.tasks.delivered(0, {.id = "a", .delay = {2h}}, at.now);
+        at.tasks.drain(false, at.now);
+        CHECK(at.copy(task, copy_result::forbidden).one<order::settle>().by == settlement::requeue);
+        CHECK(at.tasks.is_idle());
+    }
+
+    TEST_CASE("gives the copy of a task no more time because its rung is missing") {
+        office at({.hurries_copies = false});
+        const auto task = at.deliver("a");
+        at.end(task, verdict::failed);
+        at.tasks.give_up(at.now);
+        at.copy(task, copy_result::no_rung).copy(task, copy_result::not_kept);
+        CHECK(at.one<order::copy>().to == order::copy_place::own_queue);
+    }
+
+    TEST_CASE("counts a run as lost whose acknowledgement was too late for a resting channel") {
+        office at({.may_lease = false});
+        const task_facts nameless{.id = "a", .told = {.noted = 2, .counted = {}}, .is_again = true};
+        const auto task = at.tasks.delivered(0, nameless, at.now);
+        CHECK(at.after(1h).tells(event::overdue));
+        at.end(task);
+        at.tasks.settled(task, false, false, at.now);
+        at.tasks.delivered(0, nameless, at.now);
+        CHECK(at.read().one<order::copy>().to == order::copy_place::failed_queue);
+    }
+
+    TEST_CASE("keeps the count of a task that goes back without a copy") {
+        office at({.may_lease = false});
+        at.deliver("a");
+        at.tasks.channel_overdue(0, at.now);
+        const auto waiting = at.deliver("a", 0, 1, true);
+        at.after(24min).copy(waiting, copy_result::not_kept).end(waiting - 1);
+        at.deliver("a", 0, 1, true);
+        CHECK(at.one<order::run>().lost_runs == 1);
     }
 
     TEST_CASE("gives an early task back as soon as it drains") {

@@ -1,88 +1,75 @@
-#include <worker/idle_watch.hpp>
+#include <desk/idle_watch.hpp>
 
-#include <asio/co_spawn.hpp>
-#include <asio/io_context.hpp>
 #include <doctest/doctest.h>
 
-#include <optional>
-#include <string>
+#include <vector>
 
-namespace taskwire::tools::worker {
+namespace taskwire::tools::desk {
 
-namespace {
+TEST_SUITE("an idle watch") {
+    using namespace std::chrono_literals;
+    using finding = idle_watch::finding;
+    constexpr time_point start{1h};
 
-using namespace std::chrono_literals;
-
-/// An idle worker: no task runs, none comes, and the test sets the queue's state.
-struct idle_worker {
-    asio::io_context io{1};
-    strand on = asio::make_strand(asio::any_io_executor(io.get_executor()));
-    bool is_empty = true;
-    int questions = 0;
-    std::optional<std::string> end;
-
-    idle_watch make(bool until_empty, std::optional<std::chrono::milliseconds> idle_max) {
-        return {on,
-                until_empty,
-                idle_max,
-                {[] { return true; }, [] { return std::uint64_t{0}; },
-                 [this]() -> asio::awaitable<bool> {
-                     ++questions;
-                     co_return is_empty;
-                 }}};
+    /// Waits for its next question, and answers that at once. Returns when it was.
+    time_point answer(idle_watch & watch, bool is_empty) {
+        const time_point now = watch.next_at();
+        REQUIRE(watch.look(now) == finding::must_ask);
+        watch.on_answer(is_empty, now);
+        return now;
     }
 
-    /// Watches until the end, for at most ten seconds; returns why it ended.
-    std::optional<std::string> end_of(bool until_empty,
-                                      std::optional<std::chrono::milliseconds> idle_max) {
-        idle_watch by = make(until_empty, idle_max);
-        watch(by);
-        io.run_for(10s);
-        return end;
+    TEST_CASE("sleeps if it has nothing to look for, or the worker has a task") {
+        idle_watch aimless(false, std::nullopt);
+        aimless.see(true, 0, start);
+        CHECK(aimless.next_at() == never);
+        idle_watch busy(true, 1s);
+        busy.see(false, 1, start);
+        CHECK(busy.next_at() == never);
+        CHECK(busy.look(start + 1h) == finding::none);
     }
 
-    void watch(idle_watch& by) {
-        asio::co_spawn(on, by.run(), [this](const std::exception_ptr& fault, std::string why) {
-            REQUIRE_FALSE(fault);
-            end = std::move(why);
-        });
-    }
-};
-
-} // namespace
-
-TEST_SUITE("idle watch") {
-    TEST_CASE("with nothing to look for it sleeps until it is stopped") {
-        idle_worker idle;
-        idle_watch watch = idle.make(false, std::nullopt);
-        idle.watch(watch);
-        CHECK(idle.io.run_for(50ms) < 10); // handlers; it once did not sleep
-        CHECK_FALSE(idle.end);
-        asio::post(idle.on, [&] { watch.stop(); });
-        idle.io.run();
-        CHECK(idle.end == "");
-        CHECK(idle.questions == 0);
+    TEST_CASE("counts from the end of the last task, also if it never saw that run") {
+        idle_watch watch(false, 10s);
+        watch.see(true, 0, start);
+        watch.see(true, 1, start + 2s);
+        watch.see(true, 1, start + 10s);
+        CHECK(watch.look(start + 10s) == finding::none);
+        CHECK(watch.next_at() == start + 12s);
+        CHECK(watch.look(start + 12s) == finding::idle_for_long);
     }
 
-    TEST_CASE("it ends when nothing has come for long enough") {
-        idle_worker idle;
-        CHECK(idle.end_of(false, 20ms) == "no task for 20ms");
-        CHECK(idle.questions == 0);
+    TEST_CASE("asks twice whether the queue is empty") {
+        idle_watch watch(true, std::nullopt);
+        watch.see(true, 0, start);
+        CHECK(watch.look(answer(watch, true)) == finding::none);
+        CHECK(watch.look(answer(watch, true)) == finding::empty);
     }
 
-    TEST_CASE("it asks twice whether the queue is empty") {
-        idle_worker idle;
-        CHECK(idle.end_of(true, std::nullopt) == "the queue is empty");
-        CHECK(idle.questions == 2);
+    TEST_CASE("asks ever less often while tasks are left") {
+        idle_watch watch(true, std::nullopt);
+        watch.see(true, 0, start);
+        for (const auto since_start : {50ms, 150ms, 350ms, 750ms, 1'550ms, 2'550ms, 3'550ms})
+            CHECK(answer(watch, false) == start + since_start);
     }
 
-    TEST_CASE("a queue that is not empty is asked ever less often, within the idle time") {
-        idle_worker idle;
-        idle.is_empty = false;
-        CHECK(idle.end_of(true, 400ms) == "no task for 400ms");
-        CHECK(idle.questions >= 1);
-        CHECK(idle.questions <= 3); // after 50, 150 and 350 ms
+    TEST_CASE("believes no answer that has crossed with a task") {
+        idle_watch watch(true, std::nullopt);
+        watch.see(true, 0, start);
+        REQUIRE(watch.look(start + 50ms) == finding::must_ask);
+        watch.see(true, 1, start + 60ms);
+        watch.on_answer(true, start + 70ms);
+        CHECK(watch.look(answer(watch, true)) == finding::none);
+    }
+
+    TEST_CASE("gives tasks that the broker has taken back the time to show up") {
+        idle_watch watch(true, std::nullopt);
+        watch.see(true, 0, start);
+        const time_point first = answer(watch, true);
+        watch.on_taken_back(first);
+        CHECK(answer(watch, true) == first + 2s);
+        CHECK(watch.look(first + 2s) == finding::none);
     }
 }
 
-} // namespace taskwire::tools::worker
+} // namespace taskwire::tools::desk

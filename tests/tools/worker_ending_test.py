@@ -160,6 +160,14 @@ class Limits(WorkerCase):
         out, _ = self.work("--exit-when-idle", "1s", self.queue, "--shell", "sleep 1.5; date +%s.%N")
         self.assertGreaterEqual(time.time() - float(out), 1)
 
+    def test_idle_counts_once_after_a_task_that_comes_later(self):
+        self.declare()
+        process = self.start("-v", "--exit-when-idle", "5s", self.queue, "date", "+%s.%N")
+        self.hear(process, "working on")
+        self.publish(b"1")
+        out, _ = self.finish(process, expect=0)
+        self.assertLess(time.time() - float(out), 9)
+
     def test_time_is_up_but_not_for_what_runs(self):
         gate = Gate(self.folder.name)
         self.given(b"1", b"2")

@@ -10,6 +10,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 import unittest
 
 import worker_support
@@ -96,7 +97,8 @@ class EndNotReached(WorkerCase):
     def test_no_broker_was_reached(self):
         port = subprocess.check_output([BROKER_SH, "free-port"], text=True).strip()
         for number, arguments, expect in [(signal.SIGTERM, ["--once"], 75),
-                                          (signal.SIGTERM, [], 0), (signal.SIGINT, [], 130)]:
+                                          (signal.SIGTERM, [], 0), (signal.SIGINT, [], 130),
+                                          (signal.SIGTERM, ["--max-time", "1h"], 0)]:
             with self.subTest(number=number, arguments=arguments):
                 process = self.start("-u", f"amqp://127.0.0.1:{port}/", *arguments, self.queue)
                 self.assertIn(b"trying again", process.stderr.readline())
@@ -208,6 +210,14 @@ class ReadOnly(WorkerCase):
         out, err = self.work("--once", self.queue, "cat")  # which needs no copy
         self.assertIn("user 'reader' has no write permission for exchange", err)
         self.assertEqual(out, b"task")
+
+    def test_it_ends_with_a_delayed_task_too(self):
+        self.allow("^$")
+        self.broker = self.broker.replace("guest:guest", "reader:secret")
+        self.given(b"task", headers={"task-not-before": int((time.time() + 3600) * 1000)})
+        _, err = self.work(self.queue, "cat", expect=77)
+        self.assertIn("user 'reader' has no write permission", err)
+        self.until_count(1)
 
 
 class NoWorkQueue(WorkerCase):

@@ -1,4 +1,5 @@
 #include <worker/options.hpp>
+#include <worker/supply_options.hpp>
 
 #include <doctest/doctest.h>
 
@@ -45,7 +46,6 @@ TEST_SUITE("worker options") {
         CHECK(options.stop_codes.count() == 1);
         CHECK(options.stop_codes[99]);
         CHECK(options.retries.attempt_limit() == 6);
-        CHECK_FALSE(options.has_goal());
     }
 
     TEST_CASE("what an outage means") {
@@ -156,15 +156,18 @@ TEST_SUITE("worker options") {
         CHECK(options.task_count_max == 1);
         CHECK(options.jobs == 1);
         CHECK(options.prefetch_count == 1);
-        CHECK(options.has_goal());
         CHECK(complaint({"--once", "--max-tasks", "2", "q"}) == "--once is --max-tasks 1");
     }
 
     TEST_CASE("batch runs") {
-        CHECK(parse({"--exit-when-empty", "q"}).has_goal());
-        CHECK(parse({"--exit-when-idle", "5s", "q"}).has_goal());
-        CHECK(parse({"--max-tasks", "9", "q"}).has_goal());
-        CHECK_FALSE(parse({"--max-time", "1h", "q"}).has_goal());
+        using namespace std::chrono_literals;
+        const auto ends =
+            make_shift_options(parse({"--exit-when-empty", "--exit-when-idle", "5s", "--max-time",
+                                      "1h", "--drain-timeout", "9s", "q"}));
+        CHECK(ends.ends_when_empty);
+        CHECK(ends.idle_time_max == 5s);
+        CHECK(ends.time_max == 1h);
+        CHECK(ends.drain_time_max == 9s);
     }
 
     TEST_CASE("all processors") {

@@ -64,6 +64,15 @@ class SlowReaders(WorkerCase):
                 self.until_count(20)
                 self.channel.queue_purge(self.queue)
 
+    def test_nor_does_it_with_the_output_of_a_task_that_has_failed(self):
+        self.given(b"task")
+        process = self.start("--drain-timeout", "100ms", "--retry", "none", self.queue, "--shell",
+                             "yes | head -c 300000; exit 1")
+        self.hear(process, "kept in")
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(process.wait(timeout=worker_support.PATIENCE_S), 75)
+        self.assertIn(b"nobody reads stdout", process.stderr.read())
+
 
 class Lines(WorkerCase):
     def test_long_ones_of_parallel_commands_stay_whole(self):

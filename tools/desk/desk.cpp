@@ -153,6 +153,7 @@ void desk::receive(held_task& task) {
         facts.is_again ? overtaken_.take(facts.identity, facts.told.noted) : 0;
     const lost_run_count judged = evidence_.judge(facts.told, options_.retries.lost_run_count_max);
     task.lost_runs = known > 0 ? known : judged.count;
+    task.is_overtaken = known > 0;
     task.must_be_noted = known == 0 && judged.must_be_noted;
     task.waits_since = now_;
     may_have_lone_task_ |= options_.has_commands && must_run_alone(task.lost_runs);
@@ -228,13 +229,14 @@ void desk::start_waiting() {
         started_ += size;
         pace_.on_begin(size, now_);
         rota_.charge(next->queue(), options_.rate.interval * size);
-        if (options_.retries.is_worn_out(next->lost_runs))
+        const bool is_worn_out = options_.retries.is_worn_out(next->lost_runs);
+        if (is_worn_out)
             fail_worn_out(*next);
         else
             run(*next, std::move(batch));
         if (is_count_reached())
             begin_drain(false);
-        if (has_rota() || is_count_reached())
+        if (has_rota() || is_count_reached() || is_worn_out) // which may be over already
             make_room();
     }
 }

@@ -169,6 +169,7 @@ class desk {
         finished_task task = {};
         std::uint64_t lease = 0;
         std::size_t channel = 0;
+        std::uint64_t lost_runs = 0; // if the broker has taken it back; 0: it is not late
     };
 
     // desk.cpp: from a delivery to its run

@@ -82,17 +82,16 @@ void desk::copied(delivery_number number, copy_result how, time_point now) {
         task.attempts = {};
         on_copied(task);
         break;
-    case copy_result::no_rung: {
-        order::copy instead = task.copy;
-        instead.to = order::copy_place::failed_queue;
-        instead.retry_in.reset();
-        start_copy(task, instead);
+    case copy_result::no_rung: // the same attempt goes on: it has no more time than it had
+        task.copy.to = order::copy_place::failed_queue;
+        task.copy.retry_in.reset();
+        order_copy(task);
         break;
-    }
     case copy_result::forbidden:
         may_copy_ = false;
         task.attempts = {};
-        watch(task);
+        if (task.is == held_task::stage::early)
+            delay(task);
         end_copies();
         break;
     case copy_result::not_kept:
@@ -171,6 +170,7 @@ void desk::give_back(held_task& task, std::optional<std::chrono::milliseconds> r
 }
 
 void desk::end_return(held_task& task, bool is_copied) {
+    task.is_overtaken = task.is_overtaken && !is_copied; // the copy has the count
     if (task.is_leased()) {
         end_lease(task, is_copied ? aim::end : aim::leave);
         ++returned_count_;

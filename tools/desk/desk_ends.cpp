@@ -130,7 +130,9 @@ void desk::finish(held_task& task, task_end how) {
     if (how.fate == task_fate::handed_back && task.bound_channel()) {
         give_back(task, task.ran_for(now_));
     } else if (how.fate <= task_fate::failed && task.settled_by) {
-        settle(*task.settled_by, order::settle::how::ack, pending_ack{.task = what});
+        settle(*task.settled_by, order::settle::how::ack,
+               pending_ack{.task = what,
+                           .lost_runs = task.settled_by->is_told ? task.lost_runs + 1 : 0});
         task.settled_by.reset();
         drop(task);
     } else {

@@ -18,10 +18,14 @@ void desk::settled(delivery_number which, bool is_sent, bool may_be_settled, tim
     }
     const pending_ack what = std::move(found->second);
     acks_.erase(found);
-    if (is_sent)
+    if (is_sent) {
         channels_[what.channel].unproven.push_back(what.task.identity);
-    else if (!remember(what.task, may_be_settled))
+    } else if (!remember(what.task, may_be_settled)) {
         tell(what.task, {.what = task_event::kind::ack_lost});
+        // Nothing else tells that the broker has closed a channel that rests.
+        if (what.lost_runs > 0)
+            overtaken_.add(what.task.identity, what.lost_runs);
+    }
     update();
 }
 
@@ -62,6 +66,8 @@ void desk::void_claim(held_task& task) {
 }
 
 void desk::drop(held_task& task) {
+    if (task.is_overtaken && !task.has_slot()) // it comes again
+        overtaken_.add(task.facts.identity, task.lost_runs);
     void_claim(task);
     if (task.attempts.is_under_way())
         give(order::drop_copy{task.number});

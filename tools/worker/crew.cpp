@@ -4,7 +4,6 @@
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
 #include <worker/event_text.hpp>
-#include <worker/supply_options.hpp>
 #include <worker/task.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -35,9 +34,10 @@ constexpr std::chrono::milliseconds count_lag{200};
 
 } // namespace
 
-crew::crew(const strand& executor, const run_tools& tools, carrier& by, uuid_source& ids,
-           work_queues& queues, handlers tell)
+crew::crew(const strand& executor, desk::desk& tasks, const run_tools& tools, carrier& by,
+           uuid_source& ids, work_queues& queues, handlers tell)
     : strand_(executor),
+      desk_(tasks),
       tools_(tools),
       by_(by),
       queues_(queues),
@@ -47,8 +47,7 @@ crew::crew(const strand& executor, const run_tools& tools, carrier& by, uuid_sou
           tools.out, tools.options.terminator(),
           [this](const auto& written) { this->tell(&desk::desk::written, written); },
           tools.options.writes_json),
-      desk_(make_desk_options(tools.options)),
-      timer_(executor),
+      alarm_(executor),
       changed_(executor) {
     const std::chrono::milliseconds longest = longest_task;
     for (work_queue& each : queues)
@@ -131,7 +130,7 @@ asio::awaitable<void> crew::close() {
 
 asio::awaitable<void> crew::end_leases() {
     co_await await_change([this] { return desk_.has_removed_leases(); }, leases_end_time_max);
-    timer_.cancel();
+    alarm_.stop();
 }
 
 asio::awaitable<void> crew::lend_channel(std::function<asio::awaitable<void>()> use) {

@@ -3,13 +3,12 @@
 #include <broker/carrier.hpp>
 #include <broker/message_id.hpp>
 #include <desk/desk.hpp>
+#include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
 #include <worker/bodies.hpp>
 #include <worker/hand.hpp>
 #include <worker/intake.hpp>
 #include <worker/task_run.hpp>
-
-#include <asio/steady_timer.hpp>
 
 #include <cstddef>
 #include <cstdint>
@@ -42,8 +41,8 @@ class crew {
         std::function<void(const work_queue&, const error&)> on_lost;
     };
 
-    crew(const strand& executor, const run_tools& tools, carrier& by, uuid_source& ids,
-         work_queues& queues, handlers tell);
+    crew(const strand& executor, desk::desk& tasks, const run_tools& tools, carrier& by,
+         uuid_source& ids, work_queues& queues, handlers tell);
     crew(const crew&) = delete;
     crew& operator=(const crew&) = delete;
     ~crew() = default;
@@ -54,7 +53,9 @@ class crew {
     void start();
 
     const desk::desk& tasks() const { return desk_; }
-    /// Changes what the desk is told to do, and carries out what it orders then.
+    /// Does what the desk has ordered.
+    void carry_out();
+    /// Tells the desk something, and carries out what it orders then.
     template <class... Parameters, class... Arguments>
     void tell(void (desk::desk::*what)(Parameters...), Arguments&&... arguments) {
         (desk_.*what)(std::forward<Arguments>(arguments)..., clock::now());
@@ -106,8 +107,6 @@ class crew {
                                        std::chrono::milliseconds at_most);
 
     // what is ordered
-    void carry_out();
-    void arm_timer();
     void obey(const desk::order::run& what);
     void obey(const desk::order::terminate& what);
     void obey(const desk::order::settle& what);
@@ -134,13 +133,13 @@ class crew {
     asio::awaitable<void> remove(std::string queue);
 
     strand strand_;
+    desk::desk& desk_;
     run_tools tools_;
     carrier& by_;
     work_queues& queues_;
     handlers tell_;
     uuid_source& ids_;
     bodies bodies_;
-    desk::desk desk_;
     client client_;
     std::vector<std::unique_ptr<intake>> intakes_;
     std::deque<wake_up> rooms_; // by channel, without a command
@@ -149,8 +148,7 @@ class crew {
     std::map<desk::delivery_number, std::uint64_t> copies_; // on their way: the attempt's number
     std::uint64_t last_attempt_ = 0;
     std::vector<due_ack> acks_;
-    asio::steady_timer timer_;
-    desk::time_point armed_for_ = desk::never;
+    alarm_clock alarm_;
     bool is_busy_ = false; // carrying out orders
     wake_up changed_;
 };

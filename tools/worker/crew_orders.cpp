@@ -41,26 +41,12 @@ void crew::carry_out() {
     }
     is_busy_ = false;
     send_acks();
-    arm_timer();
+    alarm_.ring_by(desk_.deadline(), [this] { tell(&desk::desk::on_deadline); });
     changed_.now();
     for (wake_up& each : rooms_)
         each.now();
     if (desk_.is_idle())
         tell_.on_idle();
-}
-
-/// An earlier call does no harm, so the timer is set again only if something is due earlier.
-void crew::arm_timer() {
-    if (desk_.deadline() >= armed_for_)
-        return;
-    armed_for_ = desk_.deadline();
-    timer_.expires_at(armed_for_);
-    timer_.async_wait([this](std::error_code stopped) {
-        if (!stopped) {
-            armed_for_ = desk::never;
-            tell(&desk::desk::on_deadline);
-        }
-    });
 }
 
 void crew::obey(const desk::order::run& what) {

@@ -4,8 +4,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstring>
 #include <string_view>
 #include <variant>
 
@@ -14,6 +16,13 @@ namespace taskwire::tools::worker {
 namespace {
 
 using kind = desk::task_event::kind;
+
+constexpr std::size_t named_task_count_max = 5;
+
+std::string name_of(int signal) {
+    const char* const name = ::sigabbrev_np(signal);
+    return name != nullptr ? name : fmt::format("signal {}", signal);
+}
 
 event_line describe_failure(const desk::task_event& what, const event_context& where) {
     const std::string problem = fmt::format("task {} failed: {}", what.task, what.error);
@@ -158,6 +167,54 @@ event_line describe(const desk::task_event& what, const event_context& where) {
                             what.count)};
     case kind::breaker_closed:
         return {event_level::info, "a task has succeeded: taking tasks again"};
+    }
+    return {};
+}
+
+std::string describe_tasks(const std::vector<std::string>& ids) {
+    if (ids.empty())
+        return {};
+    const std::size_t named = std::min(ids.size(), named_task_count_max);
+    return fmt::format(
+        "{} task{} ({}{})", ids.size(), ids.size() == 1 ? "" : "s",
+        fmt::join(ids.begin(), ids.begin() + static_cast<std::ptrdiff_t>(named), ", "),
+        ids.size() > named ? ", …" : "");
+}
+
+event_line describe(const desk::shift_event& what, const worker_options& options,
+                    std::string_view hosts) {
+    using end = desk::shift_event::kind;
+    const std::string running = options.command.empty() ? "" : describe_tasks(what.running);
+    switch (what.what) {
+    case end::idle_for_long:
+        return {event_level::detail,
+                "no task for " +
+                    format_duration(options.exit_when_idle.value_or(std::chrono::milliseconds{}))};
+    case end::empty:
+        return {event_level::detail, "the queue is empty"};
+    case end::time_over:
+        return {event_level::detail, "--max-time is over"};
+    case end::stopped:
+        return {running.empty() ? event_level::silent : event_level::info,
+                fmt::format("{}: no more tasks; waiting for {}; once more terminates them",
+                            name_of(what.signal), running)};
+    case end::hurried:
+        return {event_level::info,
+                name_of(what.signal) + (running.empty() ? ": ending" : ": terminating " + running)};
+    case end::drain_time_over:
+        return {event_level::warning,
+                "--drain-timeout is over" + (running.empty() ? "" : ": terminating " + running)};
+    case end::unread:
+        return {event_level::warning,
+                "nobody reads stdout: tasks whose output is unread go back to the queue"};
+    case end::silent:
+        return {event_level::warning,
+                fmt::format("{} does not answer; ending all the same", hosts)};
+    case end::ask_if_empty:
+    case end::abort_start:
+    case end::die:
+    case end::draining:
+        break;
     }
     return {};
 }

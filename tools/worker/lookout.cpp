@@ -6,7 +6,6 @@
 #include <units/duration.hpp>
 #include <units/number.hpp>
 #include <worker/event_json.hpp>
-#include <worker/event_text.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
@@ -101,6 +100,10 @@ void lookout::log(const desk::task_event& what) {
             say_.line().print(text);
         return;
     }
+    say(line, what.remedy);
+}
+
+void lookout::say(const event_line& line, const std::string& remedy) {
     switch (line.level) {
     case event_level::silent:
         return;
@@ -111,7 +114,7 @@ void lookout::log(const desk::task_event& what) {
     case event_level::warning:
         return say_.warning(line.text);
     case event_level::error:
-        return say_.error(line.text, what.remedy);
+        return say_.error(line.text, remedy);
     }
 }
 

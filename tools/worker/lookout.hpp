@@ -7,6 +7,7 @@
 #include <health/server.hpp>
 #include <health/service_manager.hpp>
 #include <worker/crew.hpp>
+#include <worker/event_text.hpp>
 #include <worker/statistics.hpp>
 
 #include <optional>
@@ -31,6 +32,7 @@ class lookout {
     /// The broker has registered the consumers.
     void on_working();
     void on_event(const desk::task_event& what);
+    void say(const event_line& line, const std::string& remedy = {});
     void on_reconnected() { metrics_.on_reconnected(); }
     void on_draining();
     /// It asks the broker nothing more, and shows no more status.

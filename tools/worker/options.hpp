@@ -69,10 +69,6 @@ struct worker_options {
     std::chrono::milliseconds stall_time{30'000};
 
     char terminator() const { return null_terminated ? '\0' : '\n'; }
-    /// True if the run has an end that somebody waits for: then a failed task fails the run.
-    bool has_goal() const {
-        return exit_when_empty || exit_when_idle.has_value() || task_count_max.has_value();
-    }
 };
 
 /// Reads the command line (without the program's name), the environment and the file of --config.

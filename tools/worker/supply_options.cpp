@@ -164,4 +164,11 @@ desk::desk_options make_desk_options(const worker_options& from) {
     return result;
 }
 
+desk::shift_options make_shift_options(const worker_options& from) {
+    return {.ends_when_empty = from.exit_when_empty,
+            .idle_time_max = from.exit_when_idle,
+            .time_max = from.time_max,
+            .drain_time_max = from.drain_timeout};
+}
+
 } // namespace taskwire::tools::worker

@@ -2,6 +2,7 @@
 
 #include <cli/command_line.hpp>
 #include <desk/desk_options.hpp>
+#include <desk/shift.hpp>
 #include <worker/options.hpp>
 
 #include <string>
@@ -27,5 +28,6 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
 void complete_supply(const raw_supply& raw, worker_options& options);
 
 desk::desk_options make_desk_options(const worker_options& from);
+desk::shift_options make_shift_options(const worker_options& from);
 
 } // namespace taskwire::tools::worker

@@ -44,4 +44,12 @@ struct work_queue {
 /// By the numbers that the desk gives them.
 using work_queues = std::deque<work_queue>;
 
+/// "'mails', 'thumbs'"
+inline std::string names_of(const work_queues& queues) {
+    std::string result;
+    for (const work_queue& each : queues)
+        result += (result.empty() ? "'" : ", '") + each.name + "'";
+    return result;
+}
+
 } // namespace taskwire::tools::worker

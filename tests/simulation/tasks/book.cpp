@@ -28,6 +28,11 @@ void task_book::on_removed(std::uint32_t task) {
           "the broker keeps a task until it is over");
 }
 
+void task_book::on_deleted(std::uint32_t task) {
+    of(task).is_over = true;
+    on_removed(task);
+}
+
 void task_book::on_run_lost(std::uint32_t task) {
     ++of(task).lost_runs;
     tell(task, "is given back by the broker");
@@ -59,10 +64,17 @@ void task_book::on_done(std::uint32_t task) {
     of(task).is_over = true;
 }
 
+void task_book::on_dropped(std::uint32_t task) {
+    tell(task, "is dropped");
+    auto& known = of(task);
+    known.is_over = known.has_failed = true;
+    known.next_from.push_back(all_.time.now());
+}
+
 void task_book::on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs) {
     tell(task, "is kept after " + std::to_string(lost_runs) + " lost runs");
     auto& known = of(task);
-    known.is_over = known.is_kept = true;
+    known.is_over = known.has_failed = true;
     check(lost_runs <= known.lost_runs, "only runs that were lost count as lost");
     check(attempt <= known.next_from.size() + 1, "no attempt is left out");
 }
@@ -82,11 +94,12 @@ void task_book::judge(bool in_peace, bool are_alone, const tools::desk::ladder& 
             each.plan.is_deadly ||
             each.plan.failure_count >= (each.plan.exit_status == 65 ? 1 : *rules.attempt_limit());
         check(has_deadly() || each.lost_runs == 0, "no run is lost while nothing dies");
-        check(each.is_kept == fails, "only tasks that fail to the end are kept as failed");
+        check(each.has_failed == fails, "only tasks that fail to the end are kept as failed");
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();
-        check(each.begun == attempts + (each.is_kept ? 0 : 1), "each attempt begins once");
-        check(each.copies == (each.is_kept ? 1U : 0U), "a task that is over leaves no copy behind");
+        check(each.begun == attempts + (each.has_failed ? 0 : 1), "each attempt begins once");
+        const bool is_kept = each.has_failed && rules.at_end == tools::desk::next_step::keep;
+        check(each.copies == (is_kept ? 1U : 0U), "a task that is over leaves no copy behind");
     }
 }
 

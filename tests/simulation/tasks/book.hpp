@@ -17,6 +17,7 @@ struct task_plan {
     std::uint64_t failure_count = 0; ///< attempts that fail before one succeeds
     bool is_deadly = false;          ///< its command kills its worker
     int exit_status = 1;             ///< of its failures
+    bool asks_for_end = false;       ///< by the exit status of its success
     bool has_id = true;
     std::size_t queue = 0;
     bool fits_batch = true;
@@ -37,6 +38,8 @@ class task_book {
     bool was_copied(std::uint32_t task) const { return of(task).published > 1; }
     void on_copied(std::uint32_t task, std::string_view queue);
     void on_removed(std::uint32_t task);
+    /// With its queue.
+    void on_deleted(std::uint32_t task);
     /// Somebody else deletes copies: from now on only those who work on the tasks may have them.
     void on_theft() { is_robbed_ = true; }
     /// A delivery has ended without a result.
@@ -52,6 +55,8 @@ class task_book {
     /// The run counts for nothing: a stop of its worker has ended it, or its batch has failed.
     void on_stopped(std::uint32_t task) { --of(task).begun; }
     void on_done(std::uint32_t task);
+    /// It has failed for good, and is kept nowhere.
+    void on_dropped(std::uint32_t task);
     /// It is in the failed queue.
     void on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs);
 
@@ -69,7 +74,7 @@ class task_book {
         std::vector<time_point> next_from; ///< by attempt that has failed
         bool was_overdue = false;
         bool is_over = false;
-        bool is_kept = false;
+        bool has_failed = false; ///< for good
     };
 
     void tell(std::uint32_t task, const std::string& what) const;

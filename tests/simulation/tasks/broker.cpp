@@ -126,6 +126,24 @@ void broker::lose_leases() {
     }
 }
 
+void broker::replace_queue(std::size_t number) {
+    const auto goes = [&](const message& each) {
+        const bool is_there = book_.plan(each.task).queue == number;
+        if (is_there)
+            book_.on_deleted(each.task);
+        return is_there;
+    };
+    std::erase_if(queues_.at(tasks).ready, goes);
+    std::erase_if(unacked_, [&](const auto& each) {
+        return each.second.from == tasks && goes(each.second.what);
+    });
+    std::erase_if(consumers_, [number](const auto& each) {
+        if (each.second.queue == number)
+            each.second.on_deleted();
+        return each.second.queue == number;
+    });
+}
+
 void broker::consume(session which, consumer how) {
     consumers_.insert_or_assign(which, std::move(how));
     deliver();
@@ -170,19 +188,16 @@ void broker::deliver() {
         next->second.on_delivery({number, unacked_.at(number).what});
         if (how_.ack_timeout.count() == 0)
             continue;
-        time_.after(how_.ack_timeout, [this, which = served_, number] {
-            if (!unacked_.contains(number))
-                return;
-            for (const auto& [tag, each] : unacked_)
-                if (each.by == which)
-                    book_.on_overdue(each.what.task);
-            const auto late = consumers_.find(which);
-            const auto tell =
-                late == consumers_.end() ? timeline::action{} : late->second.on_overdue;
-            close(which);
-            if (tell)
-                tell();
-        });
+        time_.after(how_.ack_timeout,
+                    [this, which = served_, number, tell = next->second.on_overdue] {
+                        if (!unacked_.contains(number))
+                            return;
+                        for (const auto& [tag, each] : unacked_)
+                            if (each.by == which)
+                                book_.on_overdue(each.what.task);
+                        close(which);
+                        tell();
+                    });
     }
 }
 
@@ -226,6 +241,12 @@ void broker::give_back(place which, bool is_failure) {
     to.ready.push_front(std::move(what));
     if (to.time.count() > 0)
         expire(from);
+}
+
+bool broker::has_waiting_tasks() const {
+    return std::ranges::any_of(queues_, [](const auto& each) {
+        return each.first != failed && !is_lease(each.first) && !each.second.ready.empty();
+    });
 }
 
 bool broker::is_idle() const {

@@ -56,6 +56,7 @@ class broker {
     struct consumer {
         std::function<void(const delivery&)> on_delivery;
         std::function<void()> on_overdue; ///< its channel was closed
+        std::function<void()> on_deleted; ///< its queue
         std::size_t queue = 0;
         std::size_t prefetch_count = 1;
     };
@@ -82,6 +83,8 @@ class broker {
     void remove(const std::string& name);
     /// Somebody who knows nothing of tasks deletes the queues of all leases.
     void lose_leases();
+    /// Somebody deletes that queue of tasks, and declares it again.
+    void replace_queue(std::size_t number);
     bool has(const std::string& name) const { return queues_.contains(name); }
 
     /// From a queue of tasks.
@@ -103,6 +106,8 @@ class broker {
 
     /// Since when that queue of tasks has had its first one ready; `never` if it is empty.
     time_point ready_since(std::size_t number) const;
+    /// In a queue of tasks, or in a rung.
+    bool has_waiting_tasks() const;
     bool is_idle() const;
     /// The worker that has declared this lease is killed: nobody need remove its queue.
     void orphan(const std::string& lease) { orphans_.insert(lease); }

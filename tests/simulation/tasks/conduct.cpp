@@ -13,13 +13,21 @@ void conduct::on_delivery(number which, std::size_t channel, const message& what
     hand_.emplace(which, delivered{what, channel, time_.now()});
 }
 
+void conduct::on_passed(number task) {
+    check(!options_.has_commands, "only bodies take the short way");
+    judge_rate(1);
+    see_begin(task, {.task = task, .slot = options_.slot_count + task});
+    hand_.at(task).slot = options_.slot_count + task;
+}
+
 void conduct::on_ended(number task, const tools::desk::run_result& how) {
     delivered& known = hand_.at(task);
     known.slot.reset();
     known.has_stumbled = how.what == verdict::start_again && !known.is_in_batch;
-    has_left_work_ = has_left_work_ || (known.is_terminated && is_stopped_);
-    if (how.what != verdict::done || known.is_terminated)
+    has_left_work_ = has_left_work_ || (known.is_terminated && is_stopped_ && deleted_.empty());
+    if (how.what > verdict::done_then_drain || known.is_terminated)
         return;
+    is_end_asked_ = is_end_asked_ || how.what == verdict::done_then_drain;
     done_[known.what.task] = time_.now();
     failure_count_ = 0;
 }
@@ -33,9 +41,22 @@ void conduct::on_loss(std::optional<std::size_t> channel) {
         if (!each.is_open || channel.value_or(each.channel) != each.channel)
             continue;
         each.is_open = false;
-        each.must_end =
-            each.slot && (channel || options_.kills_on_loss || !book_.plan(each.what.task).has_id);
+        const task_plan& plan = book_.plan(each.what.task);
+        const bool is_unwanted = options_.kills_on_loss || !plan.has_id;
+        each.must_end = each.slot && (channel || (is_unwanted && !deleted_.contains(plan.queue)));
     }
+}
+
+/// Nobody else can get its tasks.
+void conduct::on_deleted(std::size_t queue) {
+    deleted_.insert(queue);
+    for (auto& [which, each] : hand_)
+        each.is_open = each.is_open && options_.queue_of(each.channel) != queue;
+}
+
+std::size_t conduct::running_count() const {
+    return static_cast<std::size_t>(std::ranges::count_if(
+        hand_, [](const auto& each) { return each.second.slot.has_value(); }));
 }
 
 /// Then the broker may deliver it again before the worker knows that it has lost it.
@@ -49,6 +70,7 @@ void conduct::see(const order::run& what) {
     const delivered& first = hand_.at(what.task);
     const auto queue = book_.plan(first.what.task).queue;
     check(members.size() <= options_.prefetch_count, "no batch is larger than was asked for");
+    check(what.slot < options_.slot_count, "there are no more slots than were asked for");
     if (!first.has_stumbled)
         judge_rate(members.size());
     if (!first.is_counted && what.lost_runs == 0)
@@ -103,12 +125,15 @@ void conduct::see_begin(number task_number, const order::run& what) {
     check(!is_unique || is_cancelled_ || !done_.contains(task) ||
               known.came_at > done_[task] + 5min,
           "a worker knows a task that it has done lately");
-    check(what.slot < options_.slot_count, "there are no more slots than were asked for");
+    check(!is_new || !is_end_asked_, "no task begins after a command has asked for the end");
+    check(options_.has_commands || running_count() < options_.slot_count,
+          "no more bodies are written at a time than were asked for");
     for (const auto& [which, each] : hand_) {
         if (!each.slot)
             continue;
         check(each.slot != what.slot, "a slot has one task at a time");
-        check(!is_new || what.lost_runs + 1 < limit, "a task begins its last chance alone");
+        check(!is_new || what.lost_runs + 1 < limit || !options_.has_commands,
+              "a task begins its last chance alone");
         check(!is_unique || each.is_terminated || each.what.task != task,
               "a worker knows a task that it runs");
     }
@@ -118,7 +143,7 @@ void conduct::see_begin(number task_number, const order::run& what) {
 void conduct::see(const order::terminate& what) {
     const delivered& known = hand_.at(what.task);
     check(known.slot && !known.is_terminated, "a command is terminated once, while it runs");
-    check(known.must_end || known.is_in_batch || is_stopped_ || options_.kills_on_loss ||
+    check(known.must_end || known.is_in_batch || end_.may_give_up() || options_.kills_on_loss ||
               !book_.plan(known.what.task).has_id || may_be_overdue(known.what.task),
           "a command runs on while its task can be known again");
     for (auto& [which, each] : hand_)
@@ -129,6 +154,8 @@ void conduct::see(const order::settle& what) {
     delivered& known = hand_.at(what.delivery);
     check(std::exchange(known.is_open, false),
           "a delivery is settled once, while its channel lives");
+    check(what.by != order::settle::how::ack || options_.has_commands || !known.slot,
+          "a body is written before it is acknowledged");
     check(what.by == order::settle::how::ack || !known.has_copy,
           "a task whose copy is kept is not requeued");
 }
@@ -147,7 +174,8 @@ void conduct::see(const order::copy& what) {
     const auto& times = options_.retries.delays.times;
     check(task.attempt <= plan.failure_count, "only its own command fails a task");
     check((what.to == order::copy_place::failed_queue) ==
-              (plan.exit_status == 65 || task.attempt > times.size()),
+              (plan.exit_status == 65 || task.attempt > times.size() ||
+               hand_.at(what.task).lacks_rung),
           "a task is kept after its last attempt, and not before");
     if (what.retry_in)
         check(what.rung == times[task.attempt - 1] && *what.retry_in <= what.rung &&
@@ -161,6 +189,8 @@ void conduct::see(const order::resume&) const {
 
 void conduct::see(const order::tell& what) {
     const tools::desk::task_event& event = what.what;
+    if (event.what == tools::desk::task_event::kind::dropped && event.error.starts_with("crash"))
+        used_at_ = time_.now();
     if (event.what != tools::desk::task_event::kind::retried || event.count != 2 ||
         book_.plan(static_cast<std::uint32_t>(std::stoul(event.task))).exit_status == 75)
         return;
@@ -173,6 +203,10 @@ void conduct::see(const order::tell& what) {
 void conduct::on_quiet(std::size_t consumer_count) const {
     for (const auto& [which, each] : hand_)
         check(!each.must_end || each.is_terminated, "a command ends whose task will run elsewhere");
+    for (const auto& [which, each] : hand_)
+        check(!each.slot || each.is_terminated || !end_.must_give_up(),
+              "a worker that is out of time terminates its commands");
+    check(is_cancelled_ || !is_end_asked_, "a command can ask for the end");
     const auto pause = failure_count_ == options_.failure_count_max ? 1s : 10s;
     // A task that is kept for its crashes uses the rate, too, though nothing runs.
     const bool may_pause =
@@ -196,10 +230,8 @@ void conduct::on_rest(std::size_t consumer_count) const {
     check(task_count_ < options_.task_count_max, "a worker ends after its last task");
 }
 
-void conduct::on_exit(int status) const {
+void conduct::on_exit() const {
     check(hand_.empty(), "a worker ends with empty hands");
-    check(!has_left_work_ || status == 75, "a worker that leaves work says so");
-    check(!is_breaker_open() || status != 0, "a worker that ends while all fails says so");
 }
 
 } // namespace taskwire::simulation::tasks

@@ -4,11 +4,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <desk/desk.hpp>
 
 #include <simulation/tasks/broker.hpp>
+#include <simulation/tasks/end_conduct.hpp>
 
 namespace taskwire::simulation::tasks {
 
@@ -20,13 +22,17 @@ class conduct {
 
     /// `host`: only if the worker learns at once what happens there.
     conduct(const timeline& time, const task_book& book, const tools::desk::desk_options& options,
-            const broker* host)
-        : time_(time), book_(book), options_(options), host_(host) {}
+            const end_conduct& end, const broker* host)
+        : time_(time), book_(book), options_(options), end_(end), host_(host) {}
 
     // what the desk is told
     void on_delivery(number which, std::size_t channel, const message& what);
+    /// It is written at once, without an order.
+    void on_passed(number task);
     void on_ended(number task, const tools::desk::run_result& how);
     void on_copied(number task, bool is_kept);
+    void on_missing_rung(number task) { hand_.at(task).lacks_rung = true; }
+    void on_deleted(std::size_t queue);
     /// Of one channel, for an acknowledgement that was late; else of the connection.
     void on_loss(std::optional<std::size_t> channel);
     void on_stop() { is_stopped_ = true; }
@@ -47,7 +53,13 @@ class conduct {
     void on_quiet(std::size_t consumer_count) const;
     /// Nothing more will happen to it.
     void on_rest(std::size_t consumer_count) const;
-    void on_exit(int status) const;
+    void on_exit() const;
+
+    bool is_cancelled() const { return is_cancelled_; }
+    bool has_left_work() const { return has_left_work_; }
+    bool is_breaker_open() const {
+        return options_.failure_count_max > 0 && failure_count_ >= options_.failure_count_max;
+    }
 
   private:
     struct delivered {
@@ -63,19 +75,19 @@ class conduct {
         bool must_end = false;
         bool is_terminated = false;
         bool has_copy = false;
+        bool lacks_rung = false;
     };
 
     void see_begin(number task_number, const tools::desk::order::run& what);
     void judge_rate(std::size_t count);
     void judge_order(std::size_t queue) const;
+    std::size_t running_count() const;
     bool may_be_overdue(std::uint32_t task) const;
-    bool is_breaker_open() const {
-        return options_.failure_count_max > 0 && failure_count_ >= options_.failure_count_max;
-    }
 
     const timeline& time_;
     const task_book& book_;
     const tools::desk::desk_options& options_;
+    const end_conduct& end_;
     const broker* host_;
     std::vector<time_point> begins_;
     time_point used_at_; ///< a slot was taken last
@@ -84,7 +96,9 @@ class conduct {
     std::uint64_t task_count_ = 0;
     std::uint64_t failure_count_ = 0; ///< of first attempts, since the last success
     time_point failed_at_;            ///< the last of them
+    std::set<std::size_t> deleted_;   ///< queues
     bool is_stopped_ = false;
+    bool is_end_asked_ = false; ///< by a command
     bool is_cancelled_ = false;
     bool was_suspended_ = false;
     bool has_left_work_ = false;

@@ -35,6 +35,8 @@ class line {
 
     /// A further channel of the present connection; the session is the first.
     broker::session open_channel();
+    /// The broker has closed it.
+    void forget_channel(broker::session which) { std::erase(wire_->channels, which); }
     const std::vector<broker::session>& channels() const;
 
     /// Both ends learn it later, in any order.

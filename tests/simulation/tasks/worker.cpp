@@ -13,6 +13,7 @@ namespace taskwire::simulation::tasks {
 using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 using tools::desk::copy_result;
+using tools::desk::verdict;
 using tools::desk::order::copy_place;
 namespace order = tools::desk::order;
 
@@ -42,48 +43,24 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
           all, self_, host, [this] { on_open(); }, [this] { on_lost(); }),
       output_(all, self_, host, {}, {}),
       desk_(options_.desk),
-      judge_(all.time, book, options_.desk, options_.is_undisturbed ? &host : nullptr),
-      channels_(options_.desk.channel_count, {.is_wanted = !options_.desk.needs_rota(),
-                                              .prefetch_count = options_.desk.prefetch_count}) {
-    for (std::size_t number = 0; number < channels_.size(); ++number)
+      shift_(desk_, options_.shift, all.time.now()),
+      end_judge_(all.time, options_.shift, options_.desk),
+      judge_(all.time, book, options_.desk, end_judge_, options_.is_undisturbed ? &host : nullptr),
+      channels_(options_.desk.channel_count) {
+    const tools::desk::desk_options& rules = options_.desk;
+    for (std::size_t number = 0; number < channels_.size(); ++number) {
+        channels_[number] = {.is_wanted = !rules.needs_rota(),
+                             .prefetch_count = rules.prefetch_of(rules.queue_of(number))};
         set_phase(number, resting_phase(number));
-}
-
-void worker::stop() {
-    if (!std::exchange(is_stopped_, true))
-        self_.after(0s, [this] { on_stop(); });
-}
-
-/// A service manager sends its signal to the commands, too, before or after.
-void worker::on_stop() {
-    const auto signal_commands = [this] {
-        for (const auto& [task, run] : std::map(runs_))
-            end_run(task, {.what = tools::desk::verdict::failed, .died_of_stop = true});
-    };
-    if (all_.roll.chance(20))
-        signal_commands();
-    judge_.on_stop();
-    desk_.stop(self_.now());
-    carry_out();
-    if (all_.roll.chance(20))
-        signal_commands();
-    self_.after(10s, [this] {
-        desk_.give_up(self_.now());
-        carry_out();
-        await_end(5);
-    });
-}
-
-/// While it is suspended, no time passes for it.
-void worker::await_end(int steps_left) {
-    check(steps_left > 0 || is_dead_, "a stop always ends");
-    if (!is_dead_)
-        self_.after(10s, [this, steps_left] { await_end(steps_left - 1); });
+    }
 }
 
 // --- what happens
 
 void worker::on_delivery(std::size_t channel, broker::session by, const delivery& next) {
+    idle_since_.reset();
+    if (pass(channel, by, next))
+        return;
     message what = next.what;
     tools::desk::task_facts facts{
         .id = std::to_string(what.task),
@@ -118,6 +95,7 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
     const auto found = runs_.find(task);
     if (found == runs_.end() || found->second != run)
         return;
+    reader_.pending += is_reader_stalled_ ? 1 : 0;
     const auto& members = taken_.at(task).run_with;
     for (const task_number each : members) {
         const message& what = taken_.at(each).what;
@@ -128,19 +106,27 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
             return on_death_();
         }
         if (what.attempt <= plan.failure_count)
-            return end_run(task,
-                           {.what = tools::desk::verdict::failed, .exit_status = plan.exit_status});
+            return end_run(task, {.what = verdict::failed, .exit_status = plan.exit_status});
     }
-    for (const task_number each : members)
+    if (is_reader_stalled_) {
+        unread_runs_.insert(task);
+        return;
+    }
+    bool asks_for_end = false;
+    for (const task_number each : members) {
         book_.on_done(taken_.at(each).what.task);
-    end_run(task, {});
+        asks_for_end |= book_.plan(taken_.at(each).what.task).asks_for_end;
+    }
+    end_run(task, {.what = asks_for_end ? verdict::done_then_drain : verdict::done});
 }
 
 void worker::end_run(task_number task, tools::desk::run_result how) {
     runs_.erase(task);
+    unread_runs_.erase(task);
+    end_judge_.on_task();
     const auto& members = taken_.at(task).run_with;
     for (const task_number each : members) {
-        if (how.died_of_stop || (members.size() > 1 && how.what == tools::desk::verdict::failed))
+        if (how.died_of_stop || (members.size() > 1 && how.what == verdict::failed))
             book_.on_stopped(taken_.at(each).what.task);
         judge_.on_ended(each, how);
     }
@@ -151,42 +137,51 @@ void worker::end_run(task_number task, tools::desk::run_result how) {
 // --- what the desk orders
 
 void worker::carry_out() {
+    while (const auto next = shift_.poll())
+        obey(*next);
     if (std::exchange(is_busy_, true))
         return;
     while (const auto next = desk_.poll()) {
         all_.tell("desk", order_names[next->index()]);
-        std::visit(
-            [this](const auto& what) {
-                judge_.see(what);
-                obey(what);
-            },
-            *next);
+        std::visit([this](const auto& what) { see_and_obey(what); }, *next);
     }
     is_busy_ = false;
-    // A channel rests for a moment to change its prefetch.
-    const bool may_resume = options_.desk.has_batches() &&
-                            std::ranges::count(channels_, tools::desk::channel_phase::changing,
-                                               &task_channel::phase) > 0;
-    if (desk_.deadline() > self_.now() && !may_resume)
-        judge_.on_quiet(consumer_count());
-    if (desk_.deadline() < armed_for_) {
-        armed_for_ = desk_.deadline();
-        self_.after(std::max(armed_for_ - self_.now(), duration{0}), [this] {
-            armed_for_ = never;
-            desk_.on_deadline(self_.now());
-            carry_out();
-        });
-    }
-    if (desk_.is_at_end() && !std::exchange(is_dead_, true))
-        close(5);
+    wake_at(desk_.deadline(), desk_armed_for_, [this] { desk_.on_deadline(self_.now()); });
+    watch_shift();
+    judge_quiet();
 }
 
-/// It ends in order: its leases are deleted, and the broker has its acknowledgements.
-void worker::close(int steps_left) {
-    if (!desk_.has_removed_leases() && steps_left > 0)
-        return self_.after(1s, [this, steps_left] { close(steps_left - 1); });
-    judge_.on_exit(status_.value(desk_));
-    input_.call([] {}, [this](bool) { on_death_(); });
+/// Only when nothing is due: a worker that was suspended has much to catch up on.
+void worker::judge_quiet() {
+    if (std::min(desk_.deadline(), shift_.deadline()) <= self_.now() ||
+        !shift_.is(tools::desk::shift::phase::working))
+        return;
+    // A channel rests for a moment to change its prefetch.
+    const bool may_resume = options_.desk.prefetch_count > 1 &&
+                            std::ranges::count(channels_, tools::desk::channel_phase::changing,
+                                               &task_channel::phase) > 0;
+    const bool must_fail =
+        !judge_.is_cancelled() && std::ranges::any_of(channels_, &task_channel::has_ended);
+    if (!may_resume && !must_fail)
+        judge_.on_quiet(consumer_count());
+    const bool waits = taken_.empty() && !judge_.is_cancelled() && !desk_.is_throttled();
+    idle_since_ = waits ? std::optional(idle_since_.value_or(self_.now())) : std::nullopt;
+    end_judge_.on_quiet(idle_since_);
+}
+
+/// As the real worker's alarm_clock does.
+void worker::wake_at(time_point when, time_point& armed_for, timeline::action what) {
+    if (when >= armed_for)
+        return;
+    armed_for = when;
+    self_.after(std::max(when - self_.now(), duration{0}),
+                [this, when, &armed_for, what = std::move(what)] {
+                    if (armed_for != when)
+                        return;
+                    armed_for = never;
+                    what();
+                    carry_out();
+                });
 }
 
 std::size_t worker::consumer_count() const {
@@ -198,8 +193,16 @@ void worker::obey(const order::run& what) {
     runs_.insert_or_assign(what.task, run);
     auto& members = taken_.at(what.task).run_with = what.batch;
     members.insert(members.begin(), what.task);
+    if (!options_.has_command_file)
+        return end_run(what.task, {.what = verdict::stop_worker});
     if (all_.roll.chance(options_.stumble_percent))
-        return end_run(what.task, {.what = tools::desk::verdict::start_again});
+        return end_run(what.task, {.what = options_.desk.has_commands ? verdict::start_again
+                                                                      : verdict::not_now});
+    if (!options_.desk.has_commands) {
+        runs_.erase(what.task);
+        return write(what.task, what.lost_runs);
+    }
+    end_judge_.on_task();
     duration work{};
     for (const task_number each : members) {
         const message& task = taken_.at(each).what;
@@ -210,11 +213,13 @@ void worker::obey(const order::run& what) {
 }
 
 void worker::obey(const order::terminate& what) {
+    if (!options_.desk.has_commands)
+        return forget_body(what.task);
     self_.after(all_.roll.between(duration{0}, duration{500ms}),
                 [this, task = what.task, run = runs_.at(what.task) = ++last_number_] {
                     if (const auto found = runs_.find(task);
                         found != runs_.end() && found->second == run)
-                        end_run(task, {.what = tools::desk::verdict::failed, .died_of_stop = true});
+                        end_run(task, {.what = verdict::failed, .died_of_stop = true});
                 });
 }
 
@@ -260,10 +265,12 @@ void worker::obey(const order::copy& what) {
         book_.on_failed(copy.task, attempt, copy.expiration);
     const auto number = ++last_number_;
     copies_.insert_or_assign(what.task, number);
+    const bool has_way = options_.may_publish && (options_.has_rungs || !what.retry_in);
     const auto is_routed = std::make_shared<bool>(false);
     output_.call(
-        [&host = host_, queue = queue_of(what), copy, is_routed] {
-            *is_routed = (queue == broker::tasks || !host.is_full()) && host.publish(queue, copy);
+        [&host = host_, queue = queue_of(what), copy, is_routed, has_way] {
+            *is_routed =
+                has_way && (queue == broker::tasks || !host.is_full()) && host.publish(queue, copy);
         },
         [=, this](bool is_answered) {
             const auto found = copies_.find(what.task);
@@ -274,10 +281,39 @@ void worker::obey(const order::copy& what) {
             if (is_kept && what.to == copy_place::failed_queue)
                 book_.on_kept(copy.task, attempt, what.lost_runs);
             judge_.on_copied(what.task, is_kept);
-            desk_.copied(what.task, is_kept ? copy_result::kept : copy_result::not_kept,
-                         self_.now());
+            const copy_result result = is_kept       ? copy_result::kept
+                                       : is_answered ? why_not_kept(what)
+                                                     : copy_result::not_kept;
+            if (result == copy_result::no_rung)
+                judge_.on_missing_rung(what.task);
+            if (result == copy_result::forbidden)
+                fail(77);
+            desk_.copied(what.task, result, self_.now());
             carry_out();
         });
+}
+
+copy_result worker::why_not_kept(const order::copy& what) const {
+    if (!options_.may_publish && what.to != copy_place::own_queue)
+        return copy_result::forbidden;
+    return !options_.has_rungs && what.retry_in ? copy_result::no_rung : copy_result::not_kept;
+}
+
+void worker::obey(const order::tell& what) {
+    using tools::desk::task_fate;
+    using kind = tools::desk::task_event::kind;
+    const tools::desk::task_event& event = what.what;
+    shift_.on_event(event);
+    if (event.what == kind::dropped)
+        book_.on_dropped(static_cast<std::uint32_t>(std::stoul(event.task)));
+    if (event.what == kind::over && event.end.fate == task_fate::failed)
+        end_judge_.on_failed();
+    if (event.what == kind::over && event.end.fate > task_fate::failed)
+        end_judge_.on_unfinished(judge_.is_cancelled());
+    if (event.what == kind::ack_lost)
+        end_judge_.on_unfinished(true);
+    if (event.what == kind::command_unusable)
+        fail(78);
 }
 
 } // namespace taskwire::simulation::tasks

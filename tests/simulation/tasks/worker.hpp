@@ -3,13 +3,17 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <optional>
+#include <set>
 #include <vector>
 
 #include <desk/desk.hpp>
-#include <desk/end_status.hpp>
+#include <desk/shift.hpp>
 
 #include <simulation/tasks/conduct.hpp>
+#include <simulation/tasks/end_conduct.hpp>
 #include <simulation/tasks/line.hpp>
 
 namespace taskwire::simulation::tasks {
@@ -17,16 +21,21 @@ namespace taskwire::simulation::tasks {
 /// How a worker is called, and what it meets.
 struct worker_options {
     tools::desk::desk_options desk;
+    tools::desk::shift_options shift;
     bool counts_deliveries = true; ///< the queue of tasks does
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
     duration clock_error{};
     bool is_undisturbed = false; ///< no fault befalls it, and its connections are quick
     bool is_of_format_1 = false; ///< it neither reads nor writes a delay_note
+    bool has_command_file = true;
+    bool has_rungs = true; ///< for tasks that fail; else it may not declare them
+    bool may_publish = true;
+    bool reconnects = true;
 };
 
-/// One worker process: the real desk, with hands that reach into the model broker. It has one
-/// connection with a channel for each slot, and one for its copies.
+/// One worker process: the real desk and shift, with hands that reach into the model broker. It has
+/// one connection with a channel for each slot, and one for its copies.
 class worker {
   public:
     /// `on_death`: a task has killed it, or it has ended.
@@ -38,9 +47,14 @@ class worker {
         judge_.on_suspended();
     }
     /// Nothing more will happen.
-    void judge() const { judge_.on_rest(consumer_count()); }
-    /// It is told to end, as by TERM, and some seconds later to hurry.
-    void stop();
+    void judge() const {
+        judge_.on_rest(consumer_count());
+        end_judge_.on_rest();
+    }
+    /// It gets so many signals, within some seconds.
+    void stop(unsigned signal_count);
+    /// Whoever read its stdout has gone.
+    void lose_output();
     line& any_line(dice& roll) { return roll.chance(60) ? input_ : output_; }
 
   private:
@@ -60,19 +74,25 @@ class worker {
     };
 
     // what happens
-    void on_stop();
-    void await_end(int steps_left);
     void on_open();
     void on_lost();
     void consume(std::size_t channel);
     void on_delivery(std::size_t channel, broker::session by, const delivery& next);
     void on_overdue(std::size_t channel, broker::session by);
+    void on_deleted(std::size_t channel, broker::session by);
     void on_command_end(task_number task, std::uint64_t run);
     void set_phase(std::size_t channel, tools::desk::channel_phase phase);
     tools::desk::channel_phase resting_phase(std::size_t channel) const;
 
     // what the desk orders
     void carry_out();
+    void judge_quiet();
+    void wake_at(time_point when, time_point& armed_for, timeline::action what);
+    template <class Order>
+    void see_and_obey(const Order& what) {
+        judge_.see(what);
+        obey(what);
+    }
     void obey(const tools::desk::order::run& what);
     void obey(const tools::desk::order::terminate& what);
     void obey(const tools::desk::order::settle& what);
@@ -82,15 +102,33 @@ class worker {
     void obey(const tools::desk::order::rest& what);
     void obey(const tools::desk::order::resume& what);
     void obey(const tools::desk::order::look& what);
-    static void obey(const tools::desk::order::settle_row&) { check(false, "rows are of bodies"); }
+    void obey(const tools::desk::order::settle_row& what);
     void obey(const tools::desk::order::cancel& what);
     void obey(const tools::desk::order::lease& what);
     void obey(const tools::desk::order::remove& what);
-    void obey(const tools::desk::order::tell& what) { status_.on_event(what.what, desk_); }
-    void close(int steps_left);
+    void obey(const tools::desk::order::tell& what);
+    tools::desk::copy_result why_not_kept(const tools::desk::order::copy& what) const;
     std::size_t consumer_count() const;
     void rest(std::size_t channel);
     void end_run(task_number task, tools::desk::run_result how);
+
+    // worker_bodies.cpp
+    bool pass(std::size_t channel, broker::session by, const delivery& next);
+    void write(task_number task, std::uint64_t lost_runs);
+    void on_written();
+    void forget_body(task_number task);
+
+    // worker_end.cpp
+    void on_signal(int number);
+    void on_stop();
+    void await_end(duration time_left);
+    void fail(int status);
+    void obey(const tools::desk::shift_event& what);
+    void ask_if_empty();
+    void watch_shift();
+    void close(int steps_left);
+
+    static constexpr task_number forgotten = 0;
 
     surroundings& all_;
     broker& host_;
@@ -101,15 +139,25 @@ class worker {
     line input_;
     line output_;
     tools::desk::desk desk_;
-    tools::desk::end_status status_{false};
+    tools::desk::shift shift_;
+    end_conduct end_judge_;
     conduct judge_;
     std::vector<task_channel> channels_;
     std::map<task_number, taken_task> taken_;
     std::map<task_number, std::uint64_t> runs_; ///< commands that run: each has a number of its own
     std::map<task_number, std::uint64_t> copies_; ///< on their way, likewise
     std::vector<std::string> leases_;             ///< all that it has declared
+    std::set<task_number>
+        unread_runs_; ///< of those that run: they have ended, but for their output
+    std::deque<task_number> unwritten_; ///< bodies
+    tools::desk::reader_state reader_;
+    std::optional<time_point> idle_since_;
     std::uint64_t last_number_ = 0;
-    time_point armed_for_ = never;
+    time_point desk_armed_for_ = never;
+    time_point shift_armed_for_ = never;
+    bool is_reader_stalled_ = false; ///< for good
+    bool is_lost_ = false;           ///< its connection, for good
+    bool is_signalled_ = false;
     bool is_busy_ = false;
     bool is_stopped_ = false;
     bool is_dead_ = false;

@@ -9,6 +9,10 @@ using tools::desk::channel_phase;
 namespace order = tools::desk::order;
 
 void worker::on_open() {
+    if (is_lost_ || is_dead_)
+        return;
+    if (shift_.is(tools::desk::shift::phase::starting))
+        shift_.on_working(self_.now());
     desk_.connection_open(options_.is_broker_patient, self_.now());
     for (std::size_t number = 0; number < channels_.size(); ++number)
         if (channels_[number].is_wanted)
@@ -17,11 +21,20 @@ void worker::on_open() {
 }
 
 void worker::on_lost() {
+    if (is_lost_)
+        return;
     judge_.on_loss({});
     desk_.connection_lost(self_.now());
     for (std::size_t number = 0; number < channels_.size(); ++number)
         if (std::exchange(channels_[number].session, 0) != 0)
             set_phase(number, resting_phase(number));
+    carry_out();
+    if (options_.reconnects)
+        return;
+    is_lost_ = true;
+    fail(69);
+    end_judge_.on_final_loss();
+    desk_.connection_ended(self_.now());
     carry_out();
 }
 
@@ -50,21 +63,42 @@ void worker::consume(std::size_t channel) {
                                    back([=, this] { on_delivery(channel, session, next); });
                                },
                                [=, this] { back([=, this] { on_overdue(channel, session); }); },
+                               [=, this] { back([=, this] { on_deleted(channel, session); }); },
                                queue, prefetch_count});
     });
 }
 
-/// The broker has closed the channel, and delivers its task again.
+/// The broker has closed the channel, and delivers its task again. Of a channel that rests, only an
+/// acknowledgement tells that.
 void worker::on_overdue(std::size_t channel, broker::session by) {
+    input_.forget_channel(by);
     if (channels_[channel].session != by)
         return;
     channels_[channel].session = 0;
     judge_.on_loss(channel);
+    end_judge_.on_taken_back();
+    shift_.on_taken_back(self_.now());
     desk_.channel_overdue(channel, self_.now());
     if (channels_[channel].is_wanted)
         consume(channel);
     else
         set_phase(channel, resting_phase(channel));
+    carry_out();
+}
+
+void worker::on_deleted(std::size_t channel, broker::session by) {
+    task_channel& gone = channels_[channel];
+    if (gone.session != by)
+        return;
+    gone = {.is_wanted = false, .has_ended = true};
+    const std::size_t queue = options_.desk.queue_of(channel);
+    const bool is_unexpected = desk_.takes_tasks();
+    desk_.channel_ended(channel, false, self_.now());
+    carry_out();
+    judge_.on_deleted(queue);
+    desk_.queue_deleted(queue, self_.now());
+    if (is_unexpected)
+        fail(78);
     carry_out();
 }
 

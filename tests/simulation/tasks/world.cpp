@@ -21,7 +21,8 @@ namespace {
 constexpr std::uint32_t events_max = 200'000;
 
 std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
-                                         bool in_peace, bool must_live, std::size_t queue_count) {
+                                         bool in_peace, bool must_live, bool may_end,
+                                         std::size_t queue_count) {
     std::vector<tasks::task_plan> plans(roll.between(1, 8));
     const bool has_long = roll.chance(50);
     const bool has_delayed = roll.chance(40);
@@ -35,6 +36,7 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
         each.work = roll.between(duration{1ms}, is_long ? 5 * ack_deadline : duration{2s});
         each.failure_count = roll.chance(50) ? 0 : roll.between(1, 5);
         each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
+        each.asks_for_end = may_end && roll.chance(3);
         each.has_id = must_live || roll.chance(85);
         each.queue = roll.below(queue_count);
         each.fits_batch = roll.chance(90);
@@ -45,11 +47,43 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
     return plans;
 }
 
+/// A body never fails, and is not known again.
+std::vector<tasks::task_plan> as_bodies(std::vector<tasks::task_plan> plans) {
+    for (auto& each : plans)
+        each = {.has_id = false,
+                .queue = each.queue,
+                .published_at = each.published_at,
+                .delay = each.delay};
+    return plans;
+}
+
+/// What a trace must tell of a worker.
+std::string describe(const tasks::worker_options& how) {
+    const auto& desk = how.desk;
+    std::string result = desk.has_commands ? "starts:" : "starts without a command:";
+    const auto add = [&result](const char* name, auto value) {
+        if (value != decltype(value){})
+            result += std::string(" ") + name + "=" + std::to_string(value);
+    };
+    add("slots", desk.slot_count);
+    add("prefetch", desk.prefetch_count);
+    add("queues", desk.weights.size());
+    add("strict", desk.is_strict);
+    add("rate_ms", std::chrono::ceil<milliseconds>(desk.rate.interval).count());
+    add("breaker", desk.failure_count_max);
+    add("tasks", static_cast<std::int64_t>(desk.task_count_max));
+    add("empty", how.shift.ends_when_empty);
+    add("idle_ms", how.shift.idle_time_max.value_or(0ms).count());
+    add("time_ms", how.shift.time_max.value_or(0ms).count());
+    add("drain_ms", how.shift.drain_time_max.value_or(0ms).count());
+    return result;
+}
+
 /// Workers, their tasks and all that befalls them.
 class task_world {
   public:
     task_world(std::uint64_t seed, bool tracing)
-        : all_{.time = {}, .roll = dice{seed}, .log = transcript{tracing}}, skew_{~seed} {
+        : all_{.time = {}, .roll = dice{seed}, .log = transcript{tracing}} {
         auto& roll = all_.roll;
         all_.latency_max =
             roll.chance(30) ? duration{0} : roll.between(duration{1ms}, duration{300ms});
@@ -65,14 +99,19 @@ class task_world {
         desk.retries.delays.times = {1s, 10s, 60s};
         desk.retries.delays.times.resize(roll.below(4));
         desk.failure_count_max = roll.chance(50) ? 0 : roll.between(1, 5);
+        if (roll.chance(10))
+            desk.retries.at_end = tools::desk::next_step::drop;
         draw_supply();
+        if (!has_thief_ && roll.chance(15))
+            leave_out_command();
         options_.counts_deliveries = roll.chance(50);
         options_.is_broker_patient = roll.chance(20);
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
-        book_ = std::make_unique<tasks::task_book>(
-            all_,
-            draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
-                       has_thief_ || has_stops_only_ || has_wrong_clocks_, desk.weights.size()));
+        const auto plans = draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
+                                      has_thief_ || has_stops_only_ || has_wrong_clocks_, may_end(),
+                                      desk.weights.size());
+        book_ =
+            std::make_unique<tasks::task_book>(all_, desk.has_commands ? plans : as_bodies(plans));
         host_ = std::make_unique<tasks::broker>(
             all_.time, *book_,
             tasks::broker::settings{options_.counts_deliveries, roll.chance(50),
@@ -111,6 +150,8 @@ class task_world {
 
   private:
     bool is_peace() const { return fault_count_ == 0 || has_stops_only_; }
+    /// With a thief only a worker has its task.
+    bool may_end() const { return !has_thief_ && fault_count_ > 0; }
 
     /// Several queues, a rate, batches.
     void draw_supply() {
@@ -131,20 +172,58 @@ class task_world {
         options_.is_undisturbed = fault_count_ == 0 && all_.latency_max < 30ms;
     }
 
+    /// As make_desk_options does.
+    void leave_out_command() {
+        auto& desk = options_.desk;
+        desk.has_commands = false;
+        desk.channel_count = desk.weights.size();
+        desk.slot_count = desk.prefetch_count = desk.needs_rota() ? 1 : desk.slot_count;
+    }
+
+    /// The ends that its options ask for.
+    void draw_ends(tasks::worker_options& own) {
+        auto& roll = all_.roll;
+        const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
+        if (roll.chance(15))
+            own.desk.task_count_max = roll.between(1, 4);
+        own.shift.ends_when_empty = own.desk.awaits_retries = roll.chance(10);
+        if (roll.chance(10))
+            own.shift.idle_time_max = up_to(20'000);
+        if (roll.chance(10))
+            own.shift.time_max = up_to(100'000);
+        if (roll.chance(30))
+            own.shift.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
+        own.desk.hurries_copies = !own.shift.drain_time_max;
+    }
+
+    /// What it lacks, or may not do.
+    void draw_wants(tasks::worker_options& own) {
+        auto& roll = all_.roll;
+        own.has_command_file = !own.desk.has_commands || roll.chance(97);
+        own.has_rungs = roll.chance(95);
+        own.may_publish = roll.chance(95);
+        own.reconnects = roll.chance(90);
+        own.desk.may_lease = own.may_publish && roll.chance(90);
+        if (roll.chance(5))
+            own.desk.retries.at_end = tools::desk::next_step::stop;
+    }
+
     duration draw_clock_error() {
         return !has_wrong_clocks_ || all_.roll.chance(50) ? 0h : all_.roll.chance(50) ? 1h : -1h;
     }
 
     /// By so much a worker's clock is behind besides, on both sides of what the desk can tell.
     duration draw_clock_lag() {
-        return has_wrong_clocks_ && skew_.chance(25) ? skew_.between(duration{0}, duration{10min})
-                                                     : 0s;
+        return has_wrong_clocks_ && all_.roll.chance(25)
+                   ? all_.roll.between(duration{0}, duration{10min})
+                   : 0s;
     }
 
     /// Only a right clock tells that a rung was too short.
     milliseconds draw_rung_time_max() {
-        return !has_wrong_clocks_ && skew_.chance(20) ? milliseconds{skew_.between(500, 30'000)}
-                                                      : milliseconds::max();
+        return !has_wrong_clocks_ && all_.roll.chance(20)
+                   ? milliseconds{all_.roll.between(500, 30'000)}
+                   : milliseconds::max();
     }
 
     /// As the producer does.
@@ -169,8 +248,12 @@ class task_world {
         own.clock_error = draw_clock_error() - draw_clock_lag();
         own.is_of_format_1 = !has_wrong_clocks_ && roll.chance(30);
         own.desk.kills_on_loss = !has_thief_ && roll.chance(15);
-        if (!has_thief_ && fault_count_ > 0 && roll.chance(15))
-            own.desk.task_count_max = roll.between(1, 4);
+        if (may_end())
+            draw_ends(own);
+        if (may_end() && !is_peace())
+            draw_wants(own);
+        if (all_.log.printing())
+            all_.tell("worker " + std::to_string(number), describe(own));
         workers_[number] =
             std::make_unique<tasks::worker>(all_, *host_, *book_, own, [this, number] {
                 all_.time.after(0s, [this, number] { kill(number); });
@@ -227,7 +310,9 @@ class task_world {
         if (!workers_[number])
             return;
         auto& victim = *workers_[number];
-        switch (has_stops_only_ ? 4 : has_thief_ ? 2 + roll.below(2) : roll.below(7)) {
+        switch (has_stops_only_ ? 4 : has_thief_ ? 2 + roll.below(2) : roll.below(8)) {
+        case 7:
+            return strike_seldom(number);
         case 6:
             all_.tell("the broker", "is full");
             return host_->fill_up(roll.between(duration{1s}, duration{120s}));
@@ -244,7 +329,7 @@ class task_world {
             return victim.any_line(roll).cut(draw_notice(), draw_notice());
         case 4:
             all_.tell("worker " + std::to_string(number), "is told to end");
-            return victim.stop();
+            return victim.stop(roll.chance(50) ? 1 : 2);
         case 1: {
             const auto pause = roll.between(duration{100ms}, duration{60s});
             all_.tell("worker " + std::to_string(number), "is suspended");
@@ -255,8 +340,27 @@ class task_world {
         }
     }
 
+    void strike_seldom(std::size_t number) {
+        auto& roll = all_.roll;
+        auto& victim = *workers_[number];
+        switch (roll.below(4)) {
+        case 0:
+            all_.tell("somebody", "deletes a queue");
+            return host_->replace_queue(roll.below(options_.desk.weights.size()));
+        case 1:
+            all_.tell("worker " + std::to_string(number), "loses its reader");
+            return victim.lose_output();
+        case 2:
+            all_.tell("worker " + std::to_string(number), "gets three signals");
+            return victim.stop(3);
+        default:
+            all_.tell("worker " + std::to_string(number), "is told to end; the broker is silent");
+            victim.any_line(roll).cut(10min, draw_notice());
+            return victim.stop(1);
+        }
+    }
+
     tasks::surroundings all_;
-    dice skew_; ///< for clocks and rungs; a further roll of `all_` would change each regression
     tasks::worker_options options_;
     std::unique_ptr<tasks::task_book> book_;
     std::unique_ptr<tasks::broker> host_;

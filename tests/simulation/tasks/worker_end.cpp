@@ -1,0 +1,149 @@
+// The worker's end: signals, faults, its reader, and what the shift says to them.
+#include <simulation/tasks/worker.hpp>
+
+#include <array>
+#include <csignal>
+#include <memory>
+#include <utility>
+
+namespace taskwire::simulation::tasks {
+
+using namespace std::chrono_literals;
+using tools::desk::shift;
+using tools::desk::shift_event;
+
+namespace {
+
+constexpr std::array shift_event_names{"ask_if_empty",  "abort_start",     "die",       "draining",
+                                       "idle_for_long", "empty",           "time_over", "stopped",
+                                       "hurried",       "drain_time_over", "unread",    "silent"};
+
+/// From the end of the last command: copies get 3 + 3 s, returns 5, the broker 8, and so on.
+constexpr auto end_time_max = 60s;
+constexpr auto end_step = 10s;
+
+} // namespace
+
+void worker::stop(unsigned signal_count) {
+    if (std::exchange(is_signalled_, true))
+        return;
+    duration pause{0};
+    for (; signal_count > 0; --signal_count) {
+        self_.after(pause, [this] { on_signal(all_.roll.chance(80) ? SIGTERM : SIGINT); });
+        pause += all_.roll.between(duration{0}, duration{10s});
+    }
+}
+
+/// A service manager sends its signal to the commands, too, before or after.
+void worker::on_signal(int number) {
+    const auto signal_commands = [this] {
+        if (!options_.desk.has_commands || !all_.roll.chance(20))
+            return;
+        for (const auto& [task, run] : std::map(runs_))
+            if (runs_.contains(task))
+                end_run(task, {.what = tools::desk::verdict::failed, .died_of_stop = true});
+    };
+    const bool is_first = !shift_.is_stopped();
+    if (is_first)
+        signal_commands();
+    end_judge_.on_signal(number);
+    shift_.on_signal(number, 128 + number, self_.now());
+    on_stop();
+    carry_out();
+    if (is_first)
+        signal_commands();
+}
+
+void worker::on_stop() {
+    judge_.on_stop();
+    if (std::exchange(is_stopped_, true))
+        return;
+    if (all_.roll.chance(15)) {
+        is_reader_stalled_ = true;
+        end_judge_.on_stalled_reader();
+    }
+    await_end(options_.shift.drain_time_max.value_or(0s) + end_time_max);
+}
+
+/// No time passes for it while it is suspended, nor while a command works.
+void worker::await_end(duration time_left) {
+    check(time_left > 0s, "a stop always ends");
+    self_.after(end_step, [this, time_left] {
+        await_end(runs_.size() > unread_runs_.size() && options_.desk.has_commands
+                      ? std::max<duration>(time_left, end_time_max)
+                      : time_left - end_step);
+    });
+}
+
+void worker::fail(int status) {
+    end_judge_.on_fault(status);
+    shift_.on_fault(status, self_.now());
+    carry_out();
+}
+
+void worker::lose_output() {
+    self_.after(0s, [this] {
+        is_reader_stalled_ = true;
+        end_judge_.on_fault(128 + SIGPIPE);
+        end_judge_.on_final_loss();
+        shift_.on_output_lost(128 + SIGPIPE, self_.now());
+        carry_out();
+    });
+}
+
+void worker::obey(const shift_event& what) {
+    all_.tell("shift", shift_event_names.at(static_cast<std::size_t>(what.what)));
+    end_judge_.see(what);
+    switch (what.what) {
+    case shift_event::kind::ask_if_empty:
+        return ask_if_empty();
+    case shift_event::kind::time_over:
+        return on_stop();
+    case shift_event::kind::abort_start:
+    case shift_event::kind::die:
+        shift_.on_closing();
+        is_dead_ = true;
+        return on_death_();
+    default:
+        return;
+    }
+}
+
+void worker::ask_if_empty() {
+    const auto is_empty = std::make_shared<bool>();
+    input_.call([&host = host_, is_empty] { *is_empty = !host.has_waiting_tasks(); },
+                [this, is_empty](bool is_answered) {
+                    end_judge_.on_answer(is_answered && *is_empty);
+                    shift_.on_answer(is_answered && *is_empty, self_.now());
+                    carry_out();
+                });
+}
+
+void worker::watch_shift() {
+    if (desk_.is_idle())
+        shift_.on_idle(self_.now());
+    wake_at(shift_.deadline(), shift_armed_for_,
+            [this] { shift_.on_deadline(reader_, self_.now()); });
+    const bool is_read = reader_.pending == 0 || !shift_.awaits_reader();
+    if (!shift_.is(shift::phase::working) || !shift_.is_over() || !is_read)
+        return;
+    shift_.on_closing();
+    close(5);
+}
+
+/// It ends in order: its leases are deleted, and the broker has its acknowledgements.
+void worker::close(int steps_left) {
+    if (!desk_.has_removed_leases() && steps_left > 0)
+        return self_.after(1s, [this, steps_left] { close(steps_left - 1); });
+    if (!shift_.is_broker_silent())
+        judge_.on_exit();
+    end_judge_.on_exit(shift_.exit_status(), judge_.has_left_work(), judge_.is_breaker_open());
+    const auto die = [this] {
+        if (!std::exchange(is_dead_, true))
+            on_death_();
+    };
+    input_.call([] {}, [die](bool) { die(); });
+    self_.after(10s, die); // a connection's close_timeout
+}
+
+} // namespace taskwire::simulation::tasks

@@ -1,0 +1,56 @@
+#include <worker/queue_setup.hpp>
+
+#include <broker/queue_plan.hpp>
+#include <broker/queues.hpp>
+
+#include <fmt/format.h>
+
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// Of a queue that exists.
+asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& queue,
+                                                 const worker_options& options) {
+    const auto is_log = co_await is_stream(on, queue.name);
+    if (is_log.value_or(false))
+        co_return advice{
+            fmt::format("'{}' is a stream, which gives every task to every worker and keeps it",
+                        queue.name),
+            "tasks need a quorum or a classic queue", exit_code::configuration};
+    if (!options.shared.must_exist || options.command.empty())
+        co_return std::nullopt;
+    const bool has_failed_queue = co_await may_exist(on, queue.failed);
+    if (has_failed_queue)
+        co_return std::nullopt;
+    co_return advice{fmt::format("queue '{}', for tasks that fail, does not exist", queue.failed),
+                     "leave out --must-exist to have it created, or name one with --failed-queue",
+                     exit_code::configuration};
+}
+
+} // namespace
+
+asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue,
+                                              const worker_options& options, reporter& say) {
+    const bool is_there = co_await may_exist(on, queue.name);
+    if (is_there) {
+        auto flaw = co_await find_flaw(on, queue, options);
+        if (flaw)
+            co_return flaw;
+    } else if (options.shared.must_exist) {
+        co_return advice{fmt::format("queue '{}' does not exist", queue.name),
+                         "leave out --must-exist to have it created", exit_code::configuration};
+    } else {
+        co_await create_failed_queue(on, queue.failed);
+        co_await create_work_queue(on, queue.name, options.shared.type, queue.failed);
+        say.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
+                             queue.failed));
+    }
+    const std::vector<binding> bindings = bindings_of(options.shared);
+    co_await bind_queue(on, queue.name, bindings);
+    co_return std::nullopt;
+}
+
+} // namespace taskwire::tools::worker
