@@ -34,10 +34,10 @@ taskwire_add_room(units
     SOURCES duration.cpp number.cpp size.cpp time_point.cpp
     USES taskwire_fmt)
 taskwire_add_room(desk
-    SOURCES delay.cpp desk.cpp desk_batches.cpp desk_channels.cpp desk_copies.cpp desk_ends.cpp
-        desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp end_status.cpp
-        finished_tasks.cpp idle_watch.cpp ladder.cpp lease_course.cpp lease_state.cpp
-        overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp)
+    SOURCES channel_board.cpp delay.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
+        desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp desk_waiting.cpp
+        end_status.cpp finished_tasks.cpp idle_watch.cpp ladder.cpp lease_book.cpp lease_course.cpp
+        lease_state.cpp overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)

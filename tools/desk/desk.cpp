@@ -16,25 +16,11 @@ constexpr std::chrono::minutes finished_time_max{5};
 desk::desk(const desk_options& how)
     : options_(how),
       slots_(how.slot_count, how.weights.size()),
-      rota_(how.weights, how.is_strict),
       pace_(how.rate),
-      finished_(finished_time_max),
-      breaker_(how.failure_count_max) {
-    for (std::size_t number = 0; number < how.channel_count; ++number) {
-        const std::size_t queue = how.queue_of(number);
-        channels_.push_back({.is_told_to_rest = how.needs_rota(),
-                             .queue = queue,
-                             .prefetch_count = how.prefetch_of(queue)});
-    }
-}
-
-std::optional<any_order> desk::poll() {
-    if (polled_count_ < orders_.size())
-        return std::move(orders_[polled_count_++]);
-    orders_.clear();
-    polled_count_ = 0;
-    return std::nullopt;
-}
+      breaker_(how.failure_count_max),
+      channels_(options_, slots_, pace_, breaker_, out_),
+      leases_(how.lease_time, out_),
+      finished_(finished_time_max) {}
 
 void desk::tell(const finished_task& about, task_event&& what) {
     what.task = about.id;
@@ -79,7 +65,7 @@ void desk::update() {
     take_turns();
     start_waiting();
     if (takes_tasks() && breaker_.next_at() > now_)
-        watch(breaker_.next_at());
+        out_.watch(breaker_.next_at());
 }
 
 delivery_number desk::delivered(std::size_t channel, task_facts what, time_point now) {
@@ -87,11 +73,8 @@ delivery_number desk::delivered(std::size_t channel, task_facts what, time_point
     hold_passing();
     const delivery_number number = ++last_number_;
     const claim by{.channel = channel, .delivery = number, .since = now};
-    task_channel& from = channels_[channel];
-    ++from.claim_count;
-    while (!from.unproven.empty() && from.unproven.size() + from.claim_count > from.prefetch_count)
-        from.unproven.pop_front();
-    rota_.on_delivery(from.queue);
+    channels_.on_delivery(channel);
+    const task_channel& from = channels_[channel];
     held_task& task = hold(by, std::move(what));
     expected_.on_delivery(task.facts.id, task.facts.identity.attempt);
     if (from.claim_count > from.prefetch_count) { // the broker has ignored the prefetch
@@ -145,7 +128,7 @@ void desk::receive(held_task& task) {
     if (task.facts.delay.note)
         task.facts.delay.note = delay_note{}; // it is due, whatever the next clock says
     if (!task.facts.lease.empty())
-        remove(task.facts.lease);
+        leases_.remove(task.facts.lease, now_);
     if (settle_known(task))
         return;
     const task_facts& facts = task.facts;
@@ -168,7 +151,7 @@ std::vector<running_task> desk::describe_runs(std::vector<held_task*>& runs) {
             continue;
         std::optional<std::string_view> lease;
         if (each.lease != 0)
-            lease = leases_.at(each.lease).course.held_in();
+            lease = leases_.held_in(each.lease);
         runs.push_back(&each);
         result.push_back(describe_run(each.facts.identity, each.settled_by.has_value(), lease,
                                       each.may_come_again));
@@ -228,7 +211,7 @@ void desk::start_waiting() {
         next->slot = slots_.take(next->queue(), size);
         started_ += size;
         pace_.on_begin(size, now_);
-        rota_.charge(next->queue(), options_.rate.interval * size);
+        channels_.charge(next->queue(), options_.rate.interval * size);
         const bool is_worn_out = options_.retries.is_worn_out(next->lost_runs);
         if (is_worn_out)
             fail_worn_out(*next);
@@ -236,7 +219,7 @@ void desk::start_waiting() {
             run(*next, std::move(batch));
         if (is_count_reached())
             begin_drain(false);
-        if (has_rota() || is_count_reached() || is_worn_out) // which may be over already
+        if (channels_.has_rota() || is_count_reached() || is_worn_out) // which may be over already
             make_room();
     }
 }
@@ -250,7 +233,7 @@ held_task* desk::next_to_begin() {
         return is_alone() ? lone : nullptr;
     held_task* best = nullptr;
     for (const task_channel& each : channels_) {
-        if (each.waiting.empty() || (has_rota() && !rota_.has_seat(each.queue)))
+        if (each.waiting.empty() || !channels_.has_seat(each.queue))
             continue;
         if (best != nullptr && options_.is_strict && each.queue != best->queue())
             break;

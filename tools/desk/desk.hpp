@@ -1,16 +1,16 @@
 #pragma once
 
+#include <desk/agenda.hpp>
 #include <desk/breaker.hpp>
-#include <desk/channels.hpp>
+#include <desk/channel_board.hpp>
 #include <desk/crash_evidence.hpp>
 #include <desk/desk_options.hpp>
 #include <desk/expected_tasks.hpp>
 #include <desk/finished_tasks.hpp>
 #include <desk/held_task.hpp>
-#include <desk/lease_course.hpp>
+#include <desk/lease_book.hpp>
 #include <desk/overtaken_tasks.hpp>
 #include <desk/recognition.hpp>
-#include <desk/rota.hpp>
 #include <desk/slots.hpp>
 
 #include <array>
@@ -43,10 +43,9 @@ enum class copy_result {
     forbidden, // the user may not publish: no further copy will be kept
 };
 
-enum class removal { done, failed, refused };
-
-/// Decides what becomes of a worker's tasks. It has no I/O and no clock: its owner tells it what
-/// has happened, then takes its orders until there is none, and calls on_deadline() in time.
+/// The machine that decides what becomes of a worker's tasks. It has no I/O and no clock: its owner
+/// tells it what has happened, then takes its orders until there is none, and calls on_deadline()
+/// in time.
 ///
 /// A task is settled on the channel that delivered it. A lost connection voids that claim, but the
 /// task runs on; when any channel gets the task again, that claim takes the old one's place.
@@ -59,6 +58,9 @@ enum class removal { done, failed, refused };
 class desk {
   public:
     explicit desk(const desk_options& how);
+    desk(const desk&) = delete;
+    desk& operator=(const desk&) = delete;
+    ~desk() = default;
 
     // in
     /// Returns the number by which orders name the delivery.
@@ -94,7 +96,7 @@ class desk {
     void connection_ended(time_point now);
     void on_deadline(time_point now);
 
-    // do
+    // do; a shift says when
     /// The worker was told to end: it drains, tasks that have not begun go back at once, and copies
     /// get only some seconds.
     void stop(time_point now);
@@ -106,9 +108,9 @@ class desk {
     void lend_channel(bool is_lent, time_point now);
 
     // out
-    std::optional<any_order> poll();
+    std::optional<any_order> poll() { return out_.poll(); }
     /// `never`: nothing is to come. Earlier calls of on_deadline() do no harm.
-    time_point deadline() const { return next_at_; }
+    time_point deadline() const { return out_.deadline(); }
 
     /// Forgets the tasks that failed here and will not come back; returns how many.
     std::size_t give_up_retries(time_point now) { return expected_.give_up(now); }
@@ -127,7 +129,9 @@ class desk {
     /// True while the rate keeps it from taking tasks.
     bool is_throttled() const { return pace_.count_soon(now_) == 0; }
     /// True if a slot is free, and a channel is to bring a task of that queue.
-    bool awaits_task(std::size_t queue) const;
+    bool awaits_task(std::size_t queue) const {
+        return busy_count() < options_.slot_count && channels_.awaits_task(queue);
+    }
     /// When the oldest of the commands that run has begun; `never` if none runs.
     time_point oldest_begin() const;
     /// How many deliveries were taken as tasks: it changes with each.
@@ -136,32 +140,18 @@ class desk {
     /// True if no task runs, none will come, and none is on its way back.
     bool is_at_end() const;
     /// True if nothing is left of any lease.
-    bool has_removed_leases() const { return leases_.empty() && removals_.empty(); }
+    bool has_removed_leases() const { return leases_.is_empty(); }
     /// True while it takes no tasks because all have failed.
     bool is_paused() const { return breaker_.is_open(); }
     /// How many tasks are back in their queue; nothing while one is on its way there.
     std::optional<std::uint64_t> returned_count() const;
-    bool takes_tasks() const { return takes_tasks_; }
+    bool takes_tasks() const { return channels_.is_open(); }
     const desk_options& options() const { return options_; }
     std::vector<std::string> running_ids() const;
 
   private:
-    /// What a worker wants of a lease.
-    enum class aim { hold, leave, end };
-    struct kept_lease {
-        lease_course course;
-        delivery_number task = 0; // 0: it is over
-        aim wants = aim::hold;
-        /// To remember if the queue cannot be deleted at once: the task may come again.
-        std::optional<finished_task> finished = {};
-    };
-    struct pending_removal {
-        std::string queue;
-        time_point tried_until;
-        time_point again_at = {};
-        bool is_under_way = false;
-        std::optional<finished_task> finished = {};
-    };
+    using aim = lease_book::aim;
+
     /// An acknowledgement whose fate matters.
     struct pending_ack {
         enum class purpose { finished, leased, returned };
@@ -190,19 +180,12 @@ class desk {
 
     bool is_returning() const { return count(held_task::stage::returning) + unproven_returns_ > 0; }
 
-    // desk_channels.cpp: which channels take tasks
+    // desk_waiting.cpp
     void make_room();
-    void direct(std::size_t channel, bool must_rest);
-    void rest(std::size_t channel);
     void give_back_waiting(const task_channel& from, const held_task* but);
     bool must_run_alone(std::uint64_t lost_runs) const;
     held_task* find_lone_task();
     bool is_alone() const;
-    bool has_rota() const { return takes_tasks() && options_.needs_rota(); }
-    std::vector<queue_load> loads() const;
-    std::size_t seat_count(std::size_t free_count) const;
-    void pass_slot_on(const held_task& task);
-    void look_around();
 
     // desk_batches.cpp
     bool may_share_run(const held_task& task) const;
@@ -260,27 +243,25 @@ class desk {
 
     // desk_leases.cpp
     void on_long_task(held_task& task, claim& by);
-    void advance(std::uint64_t lease);
+    void advance_lease(held_task& task);
+    /// Null if the task has ended, or has given up the lease.
+    held_task* task_of(std::uint64_t lease);
     void replace_delivery(held_task& task);
-    void on_replaced(std::uint64_t lease, bool is_sent);
-    void on_sole(std::uint64_t lease, bool is_certain);
+    void on_replaced(held_task& task, bool is_sent);
+    void on_sole(held_task& task, bool is_certain);
     void end_lease(held_task& task, aim how, std::optional<finished_task> finished = {});
-    void conclude(std::uint64_t lease);
-    void remove(std::string queue, std::optional<finished_task> finished = {});
 
     // desk_time.cpp
     time_point due_of(const held_task& task) const;
     time_point overdue_soon(const held_task& task) const;
-    void watch(time_point due) { next_at_ = std::min(next_at_, due); }
-    void watch(const held_task& task) { watch(due_of(task)); }
+    void watch(const held_task& task) { out_.watch(due_of(task)); }
     /// If not, the desk will look again then.
     bool is_due(time_point when);
     void wake(held_task& task);
-    void retry_removals();
 
     template <class Order>
     void give(Order&& what) {
-        orders_.emplace_back(std::forward<Order>(what));
+        out_.give(std::forward<Order>(what));
     }
     void tell(task_event&& what) { give(order::tell{std::move(what)}); }
     void tell(const finished_task& about, task_event&& what);
@@ -288,39 +269,30 @@ class desk {
 
     desk_options options_;
     time_point now_ = {};
-    time_point next_at_ = never;
-    std::vector<any_order> orders_;
-    std::size_t polled_count_ = 0; // of these
+    agenda out_;
+    slots slots_;
+    pace pace_;
+    breaker breaker_;
+    channel_board channels_;
+    lease_book leases_;
 
     std::map<delivery_number, held_task> tasks_;
     delivery_number last_number_ = 0;
     std::deque<claim> passing_;
-    slots slots_;
     std::map<std::size_t, std::deque<delivery_number>> turns_;    // by slot; see take_turns
     std::array<std::size_t, held_task::stage_count> counts_ = {}; // by stage
-    std::vector<task_channel> channels_;
-    channel_choice choice_;
-    rota rota_;
-    pace pace_;
     std::set<std::size_t> deleted_queues_;
-    bool is_wary_ = false; // tasks have failed or crashed: a channel takes one at a time
     bool may_have_lone_task_ = false;
-    bool is_lending_ = false;
 
     std::map<delivery_number, pending_ack> acks_;
     std::size_t unproven_returns_ = 0;
     std::uint64_t returned_count_ = 0;
-    std::map<std::uint64_t, kept_lease> leases_;
-    std::uint64_t last_lease_ = 0;
-    std::vector<pending_removal> removals_;
 
     finished_tasks finished_;
     overtaken_tasks overtaken_;
     expected_tasks expected_;
     crash_evidence evidence_;
-    breaker breaker_;
 
-    bool takes_tasks_ = true;
     drain_state drain_ = drain_state::none;
     std::optional<time_point> stopped_at_;
     bool may_copy_ = true;

@@ -9,7 +9,7 @@ namespace taskwire::tools::desk {
 /// A task that has failed before, or may have, would take the others along.
 bool desk::may_share_run(const held_task& task) const {
     const task_facts& facts = task.facts;
-    return options_.has_batches() && !is_wary_ && facts.fits_batch && !facts.is_again &&
+    return options_.has_batches() && !channels_.is_wary() && facts.fits_batch && !facts.is_again &&
            facts.identity.attempt == 1 && task.lost_runs == 0;
 }
 
@@ -40,7 +40,7 @@ void desk::end_batch(const held_task& first, const run_result& how) {
     if (is_done && how.what == verdict::done_then_drain)
         ask_for_end(first, "asked for it with " + how.error);
     if (is_done) {
-        pass_slot_on(first);
+        channels_.pass_slot_on(first, now_);
     } else if (!first.is_terminated) {
         tell(first, {.what = task_event::kind::batch_failed,
                      .error = how.error,

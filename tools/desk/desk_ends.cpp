@@ -113,8 +113,8 @@ void desk::finish(held_task& task, task_end how) {
     if (slots_.tasks_in(task.slot) == 1) {
         const auto time = now_ - task.begun_at.value_or(now_);
         if (time < rota::run_time_min)
-            rota_.charge(task.queue(), rota::run_time_min - time);
-        pass_slot_on(task);
+            channels_.charge(task.queue(), rota::run_time_min - time);
+        channels_.pass_slot_on(task, now_);
     }
     slots_.leave(task.slot);
     if (const auto found = turns_.find(task.slot); found != turns_.end())
@@ -146,8 +146,7 @@ void desk::heed(const task_end& how) {
     if (how.fate == task_fate::done) {
         if (breaker_.is_open()) {
             tell({.what = task_event::kind::breaker_closed});
-            choice_.choose_all();
-            is_wary_ = false;
+            channels_.on_breaker_closed();
         }
         return breaker_.on_success();
     }

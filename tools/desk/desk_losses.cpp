@@ -13,7 +13,8 @@ void desk::settled(delivery_number which, bool is_sent, bool may_be_settled, tim
     if (found == acks_.end()) // its proof has come first
         return;
     if (found->second.is == pending_ack::purpose::leased) {
-        on_replaced(found->second.lease, is_sent);
+        if (held_task* const task = task_of(found->second.lease))
+            on_replaced(*task, is_sent);
         return update();
     }
     const pending_ack what = std::move(found->second);
@@ -35,8 +36,8 @@ void desk::proven(delivery_number which, bool is_certain, time_point now) {
     if (what.is == pending_ack::purpose::returned) {
         --unproven_returns_;
         ++returned_count_;
-    } else {
-        on_sole(what.lease, is_certain);
+    } else if (held_task* const task = task_of(what.lease)) {
+        on_sole(*task, is_certain);
     }
     update();
 }
@@ -121,6 +122,12 @@ void desk::channel_is(std::size_t channel, channel_phase phase, time_point now) 
     update();
 }
 
+void desk::looked(std::size_t channel, bool is_empty, time_point now) {
+    now_ = now;
+    channels_.on_look(channel, is_empty, now);
+    update();
+}
+
 std::string desk::channel_overdue(std::size_t channel, time_point now) {
     now_ = now;
     std::string id;
@@ -147,7 +154,7 @@ void desk::channel_ended(std::size_t channel, bool is_void, time_point now) {
 /// Nobody else can get the tasks, so those that run may finish.
 void desk::queue_deleted(std::size_t queue, time_point now) {
     now_ = now;
-    takes_tasks_ = false;
+    channels_.close();
     deleted_queues_.insert(queue);
     void_claims([&](const claim& by) { return channels_[by.channel].queue == queue; },
                 [](held_task&) {});
@@ -168,7 +175,7 @@ void desk::connection_open(bool is_patient, time_point now) {
     now_ = now;
     is_broker_patient_ = is_patient;
     finished_.on_reconnected(now);
-    rota_.doubt_all();
+    channels_.on_reconnected();
     for (const auto& [number, each] : tasks_)
         watch(each);
     update();
@@ -176,7 +183,7 @@ void desk::connection_open(bool is_patient, time_point now) {
 
 void desk::connection_ended(time_point now) {
     now_ = now;
-    takes_tasks_ = false;
+    channels_.close();
     for (task_channel& each : channels_)
         each.phase = channel_phase::ended;
     void_claims([](const claim&) { return true; }, [](held_task&) {});
@@ -216,7 +223,7 @@ void desk::begin_drain(bool with_surplus) {
     const auto wanted = with_surplus ? drain_state::surplus : drain_state::strict;
     if (std::exchange(drain_, std::max(drain_, wanted)) != drain_state::none)
         return;
-    takes_tasks_ = false;
+    channels_.close();
     give(order::cancel{});
     for (const delivery_number number :
          find([](const held_task& each) { return each.is == held_task::stage::early; })) {
@@ -245,14 +252,12 @@ void desk::abandon_all(task_fate as) {
 
 void desk::lend_channel(bool is_lent, time_point now) {
     now_ = now;
-    is_lending_ = is_lent;
+    channels_.lend(is_lent);
     update();
 }
 
 bool desk::is_at_end() const {
-    return tasks_.empty() && passing_.empty() && unproven_returns_ == 0 &&
-           std::all_of(channels_.begin(), channels_.end(),
-                       [](const task_channel& each) { return each.phase == channel_phase::ended; });
+    return tasks_.empty() && passing_.empty() && unproven_returns_ == 0 && channels_.has_ended();
 }
 
 time_point desk::oldest_begin() const {

@@ -9,7 +9,7 @@ delivery_number desk::pass(std::size_t channel, time_point now) {
     const bool may_begin = takes_tasks() && count(held_task::stage::waiting) == 0 &&
                            busy_count() < options_.slot_count && !from.is_full() &&
                            started_ + 1 < options_.task_count_max && pace_.next_at() <= now;
-    if (options_.has_commands || has_rota() || !may_begin)
+    if (options_.has_commands || channels_.has_rota() || !may_begin)
         return 0;
     evidence_.judge({}, options_.retries.lost_run_count_max);
     pace_.on_begin(1, now);

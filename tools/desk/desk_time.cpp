@@ -38,20 +38,20 @@ time_point desk::due_of(const held_task& task) const {
 
 bool desk::is_due(time_point when) {
     if (when > now_)
-        watch(when);
+        out_.watch(when);
     return when <= now_;
 }
 
 void desk::on_deadline(time_point now) {
     now_ = now;
-    next_at_ = never;
+    out_.clear_deadline();
     for (const delivery_number number :
          find([&](const held_task& each) { return due_of(each) <= now; }))
         if (const auto found = tasks_.find(number); found != tasks_.end())
             wake(found->second);
-    for (auto each = leases_.begin(); each != leases_.end();)
-        advance((each++)->first); // which may end it
-    retry_removals();
+    for (const delivery_number each : leases_.tasks())
+        advance_lease(tasks_.at(each));
+    leases_.retry_removals(now);
     update();
     for (const auto& [number, each] : tasks_)
         watch(each);
