@@ -125,8 +125,8 @@ bool shift::on_fault(int status, time_point now) {
 }
 
 void shift::on_output_lost(int status, time_point now) {
-    on_fault(status, now);
     tasks_.give_up(now);
+    on_fault(status, now);
 }
 
 // --- the end
@@ -136,8 +136,8 @@ void shift::stop(time_point now) {
         reader_check_at_ = now;
     if (is(phase::starting))
         return tell(kind::abort_start);
+    tasks_.stop(now); // first: a desk that only drains may begin a task of a failed batch
     drain(false, now);
-    tasks_.stop(now);
 }
 
 /// `with_surplus`: tasks in flight are still worked on.
