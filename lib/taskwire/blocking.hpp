@@ -40,7 +40,7 @@ struct timing {
     std::chrono::milliseconds linger{10};
 };
 
-/// Publishes with confirms, like `taskwire::publisher`.
+/// A channel that publishes with confirms, like `taskwire::publisher`.
 class publisher {
   public:
     /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
@@ -90,8 +90,8 @@ class batch {
     std::shared_ptr<tally> tally_;
 };
 
-/// Takes messages from a queue, like `taskwire::consumer`. Threads that share one get different
-/// deliveries.
+/// A channel that takes messages from a queue, like `taskwire::consumer`. Threads that share one
+/// get different deliveries.
 class consumer {
   public:
     /// The next delivery, however long it takes; nothing after `client::request_stop`.

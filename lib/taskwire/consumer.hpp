@@ -11,7 +11,7 @@
 
 namespace taskwire {
 
-/// Takes messages from a queue, on a channel of its own.
+/// A subscription to a queue, on a channel of its own.
 ///
 /// On the connection's strand `co_await next()` does not suspend while deliveries wait, nor does
 /// `co_await ack()`; but a loop of both suspends every few milliseconds, so that acknowledgements

@@ -11,7 +11,7 @@
 
 namespace taskwire {
 
-/// Publishes with confirms: every message ends with one `publish_outcome`.
+/// A channel that publishes with confirms: every message ends with one `publish_outcome`.
 ///
 /// The window limits the number and bytes of unconfirmed messages; above it, and while the broker
 /// blocks publishers, messages wait. To publish many at a time, await `ready()` and call `publish`

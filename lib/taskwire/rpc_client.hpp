@@ -9,7 +9,8 @@
 
 namespace taskwire {
 
-/// Sends requests and awaits their replies, many at a time, over RabbitMQ's direct reply-to.
+/// A caller that sends requests and awaits their replies, many at a time, over RabbitMQ's direct
+/// reply-to.
 ///
 /// The server is a `consumer::run` whose handler returns the reply, or any program that publishes
 /// one to the request's `reply_to` with its `correlation_id`. A request is sent at most once.

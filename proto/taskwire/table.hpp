@@ -93,7 +93,7 @@ struct field {
 
 namespace detail {
 
-/// Walks the values of validated bytes; `Named` ones carry a name before each value.
+/// An iterator over the values of validated bytes; `Named` ones carry a name before each value.
 template <bool Named>
 class field_iterator {
   public:

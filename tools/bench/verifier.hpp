@@ -35,7 +35,7 @@ struct verdict_counts {
     bool is_clean() const { return lost + duplicated + reordered + foreign == 0; }
 };
 
-/// Accounts for every message of a run. Producers and consumers are counted from 0, and so are a
+/// The account of every message of a run. Producers and consumers are counted from 0, and so are a
 /// producer's messages.
 /// A consumer must get each producer's messages in ascending order, whatever other consumers get;
 /// redelivered messages are excused.

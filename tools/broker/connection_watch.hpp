@@ -17,7 +17,7 @@
 
 namespace taskwire::tools {
 
-/// Follows a client's connection, and reports an outage on stderr: once when it begins, however
+/// A watch on a client's connection. It reports an outage on stderr: once when it begins, however
 /// many attempts there are, and once when it is over. The same for a queue whose node is down.
 /// *Lifetimes*: it must outlive the client's io_context's run; the reporter is borrowed.
 /// *Thread safety*: none; everything on the client's strand.

@@ -13,8 +13,8 @@ namespace taskwire::tools {
 /// *Source*: RFC 9562, section 5.7.
 std::string make_uuid_v7(std::uint64_t unix_ms, const std::array<std::uint8_t, 10>& random);
 
-/// Makes UUIDs from the system's clock and its random generator, which it asks for many bytes at a
-/// time: one system call per message would be too slow at 50 000 messages a second.
+/// A source of UUIDs from the system's clock and its random generator, which it asks for many bytes
+/// at a time: one system call per message would be too slow at 50 000 messages a second.
 /// *Thread safety*: none; one per thread. It must not be shared across fork().
 /// *Errors*: throws std::system_error if the system has no random bytes.
 class uuid_source {

@@ -112,7 +112,7 @@ std::set<std::string> given_options(const CLI::App& app) {
     return result;
 }
 
-/// Fills options from sources, the strongest first.
+/// A reader that fills options from sources, the strongest first.
 class filler {
   public:
     filler(CLI::App& app, const command_table& table) : app_(app), table_(table) {

@@ -7,8 +7,8 @@
 
 namespace taskwire::tools::desk {
 
-/// Keeps a command that always fails from using up the attempts of all tasks. After so many
-/// failures in a row it is open: then no task begins but one now and then, alone, to try the
+/// A guard that keeps a command that always fails from using up the attempts of all tasks. After so
+/// many failures in a row it is open: then no task begins but one now and then, alone, to try the
 /// command. The first success closes it.
 class breaker {
   public:

@@ -11,10 +11,11 @@ struct channel_state {
     bool must_rest = false; // a lease keeps its task, or none may begin
 };
 
-/// Chooses which of a worker's channels take tasks: all, or only one while a task must run alone or
-/// the command fails; see breaker. The others go on when an ordinary task comes, not before: after
-/// a crash several tasks must run alone, one after the other, and to cancel a consumer each time
-/// could harm them. A quorum queue counts a delivery that crosses with the cancel as a failed one.
+/// The choice of the channels that take tasks: all, or only one while a task must run alone
+/// or the command fails; see breaker. The others go on when an ordinary task comes, not before:
+/// after a crash several tasks must run alone, one after the other, and to cancel a consumer each
+/// time could harm them. A quorum queue counts a delivery that crosses with the cancel as a failed
+/// one.
 /// *Thread safety*: none.
 class channel_choice {
   public:

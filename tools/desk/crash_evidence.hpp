@@ -20,7 +20,8 @@ struct lost_run_count {
     bool must_be_noted = false; // in a copy of the task, which runs instead
 };
 
-/// Judges by redelivered tasks whether a worker has died, or only the broker or a connection.
+/// The evidence of redelivered tasks: whether a worker has died, or only the broker or a
+/// connection.
 ///
 /// A classic queue marks a task as redelivered also when only a connection was lost;
 /// and after a crash of the broker it marks all its tasks, whether they were delivered or not. Such

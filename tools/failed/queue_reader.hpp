@@ -25,9 +25,9 @@ struct read_task {
     read_place where = {};
 };
 
-/// Reads each message of a queue once. It takes them without acknowledging them, so that they do
-/// not come again, and holds a bounded number: when it is full, some must be acknowledged before it
-/// goes on. It requeues at the end what was kept.
+/// A reader that sees each message of a queue once. It takes them without acknowledging them, so
+/// that they do not come again, and holds a bounded number: when it is full, some must be
+/// acknowledged before it goes on. It requeues at the end what was kept.
 ///
 /// A page is one consumer and takes as many messages as its prefetch; none is acknowledged before
 /// it is cancelled. So few bytes are on their way at a time, both here and in the broker, and none

@@ -15,9 +15,9 @@
 
 namespace taskwire::tools::failed {
 
-/// Gives tasks back to the failed queue so that looking costs none, whatever the policies over it
-/// say. Up to RabbitMQ 4.2 each return is a failed delivery, and at a limit that no client can ask
-/// for the queue drops the task. So a copy takes its place, at the end of the queue, and the
+/// The part that gives tasks back to the failed queue. Looking costs no task, whatever its policies
+/// say. Up to RabbitMQ 4.2 each return is a failed delivery, and at a limit that no client can
+/// ask for the queue drops the task. So a copy takes its place, at the end of the queue, and the
 /// original goes once the copy is there. Tasks themselves go back where that is no failure, unless
 /// more are to be read than may be held.
 /// *Lifetimes*: the reader, the copies and the reporter are borrowed.

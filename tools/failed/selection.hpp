@@ -30,8 +30,9 @@ struct selection {
 /// `out` is then assigned.
 std::string parse_pattern(const std::string& text, std::shared_ptr<const regex_t>& out);
 
-/// Finds the tasks that the user has named: by their ids, or by beginnings of ids that are long
-/// enough and fit one id only. Whether a beginning does is known when all tasks were looked at.
+/// A search for the tasks that the user has named: by their ids, or by beginnings of ids that are
+/// long enough and fit one id only. Whether a beginning does is known when all tasks were looked
+/// at.
 class id_finder {
   public:
     /// A shorter beginning could be meant as something else, such as a number in a list.

@@ -16,7 +16,8 @@ struct queue_use {
     std::uint64_t delivery_count = 0;
 };
 
-/// Judges by a queue's counts whether the worker really gets its tasks. It has no I/O and no clock.
+/// The verdict, by a queue's counts, whether the worker really gets its tasks. It has no I/O and no
+/// clock.
 /// *Thread safety*: none.
 class queue_health {
   public:

@@ -18,8 +18,8 @@ bool was_closed(int descriptor);
 /// most devices, which are always ready.
 bool is_pollable(int descriptor);
 
-/// Remembers a descriptor's status flags and puts them back. O_NONBLOCK belongs to the open file,
-/// which our parent shares: a shell misbehaves if we leave its terminal non-blocking.
+/// A guard that remembers a descriptor's status flags and puts them back. O_NONBLOCK belongs to the
+/// open file, which our parent shares: a shell misbehaves if we leave its terminal non-blocking.
 class status_flags_guard {
   public:
     explicit status_flags_guard(int descriptor);

@@ -10,8 +10,8 @@
 
 namespace taskwire::tools {
 
-/// Lets a coroutine wait for a call of now(), or until a given time. Several may wait() at once,
-/// but wait_for() and wait_until() allow no other waiter.
+/// An event that lets a coroutine wait for a call of now(), or until a given time. Several may
+/// wait() at once, but wait_for() and wait_until() allow no other waiter.
 /// *Thread safety*: none.
 class wake_up {
   public:

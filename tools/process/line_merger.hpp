@@ -10,7 +10,7 @@
 
 namespace taskwire::tools {
 
-/// Merges the output of several processes into one stream, in which every line is whole, whatever
+/// One stream of the output of several processes, in which every line is whole, whatever
 /// its length. Memory is bounded: a line longer than `held_max` has the stream to itself until it
 /// ends. Others whose lines are complete by then wait for their turn, and should feed no more.
 /// *Thread safety*: none.

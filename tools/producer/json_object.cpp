@@ -52,7 +52,7 @@ bool precedes_value(char each) {
     return each == ':' || is_json_space(each);
 }
 
-/// Takes the events of nlohmann::json::sax_parse(). Each returns false to stop it.
+/// A handler for the events of nlohmann::json::sax_parse(). Each returns false to stop it.
 class object_splitter {
   public:
     object_splitter(std::string_view line, json_object& out)

@@ -19,7 +19,7 @@ struct own_settings {
     bool has_any = false;
 };
 
-/// Reads the tasks of --jsonl; docs/json-lines.md has the fields. It does no I/O.
+/// A reader for the tasks of --jsonl; docs/json-lines.md has the fields. It does no I/O.
 /// *Lifetimes*: the options are borrowed. body() and settings() refer to the line and the reader,
 /// until the next line.
 class json_task_reader {

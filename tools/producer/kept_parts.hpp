@@ -5,7 +5,7 @@
 
 namespace taskwire::tools::producer {
 
-/// Knows which parts of a file are still needed. Tasks are added at its end; later, in the same
+/// The parts of a file that are still needed. Tasks are added at its end; later, in the same
 /// order, each is settled: it is kept, or surplus. To shorten the file, write parts() into a new
 /// one, and call on_shortened().
 class kept_parts {

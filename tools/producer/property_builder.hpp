@@ -10,7 +10,7 @@
 
 namespace taskwire::tools::producer {
 
-/// Makes each task's AMQP properties from the common ones.
+/// A builder that makes each task's AMQP properties from the common ones.
 /// *Lifetimes*: the result of make() refers to this object and to `id`.
 class property_builder {
   public:

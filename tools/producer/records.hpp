@@ -37,7 +37,7 @@ struct record {
     bool ends = true;   // and the last one
 };
 
-/// Cuts a stream that comes in pieces of any size into records.
+/// A splitter that cuts a stream that comes in pieces of any size into records.
 /// *Use*: feed() or finish(), then next() until it returns nothing; the last record needs no
 /// delimiter. It is binary-safe, holds at most one partial record and the records not yet taken,
 /// and looks at each byte a bounded number of times.

@@ -34,7 +34,7 @@ struct task_counts {
     std::uint64_t settled() const { return confirmed + errors() + unknown; }
 };
 
-/// Passes on outcomes, which come in any order, in the order of the input.
+/// A queue that passes on outcomes, which come in any order, in the order of the input.
 class task_tracker {
   public:
     using sink = std::function<void(const tracked_task& task, task_fate fate)>;

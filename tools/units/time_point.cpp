@@ -11,7 +11,7 @@ namespace taskwire::tools {
 
 namespace {
 
-/// Reads a text from its beginning; after a fault it reads nothing more.
+/// A cursor that reads a text from its beginning; after a fault it reads nothing more.
 class scanner {
   public:
     explicit scanner(std::string_view text) : rest_(text) {}

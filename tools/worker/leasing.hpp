@@ -14,8 +14,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Takes the steps of leases, which keep the copies of long tasks in queues of their own. The desk
-/// says which.
+/// The hands for leases, which keep the copies of long tasks in queues of their own. The desk says
+/// which step is next.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class leasing {

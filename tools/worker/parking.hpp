@@ -23,8 +23,8 @@ struct parking_queues {
     bool may_create = true;
 };
 
-/// Puts copies of tasks into the queue that a desk names. It declares the queue when that is
-/// missing, and tells people what stands in the way; when to try again decides the desk.
+/// The hands for copies of tasks: it publishes one to the queue that the desk names, declares that
+/// queue if it is missing, and tells people what stands in the way. The desk says when to retry.
 /// *Lifetimes*: it must outlive its coroutines. The carrier and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class parking {

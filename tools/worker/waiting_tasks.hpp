@@ -9,8 +9,8 @@
 /// What a worker can tell from the number of tasks in its rungs and its failed queue.
 namespace taskwire::tools::worker {
 
-/// Notices that tasks do not leave a rung. Before RabbitMQ 4.3.3 such a queue can stay without a
-/// leader after a change of its members.
+/// A watch that notices that tasks do not leave a rung. Before RabbitMQ 4.3.3 such a queue can stay
+/// without a leader after a change of its members.
 class rung_watch {
   public:
     using clock = std::chrono::steady_clock;
@@ -64,7 +64,8 @@ class waiting_tasks {
     bool is_told_ = false;
 };
 
-/// Notices that a failed queue does not keep all tasks: a length limit may make it drop the oldest.
+/// A count of failed tasks. It notices that their queue does not keep all tasks: a length limit may
+/// make it drop the oldest.
 class kept_tasks {
   public:
     void add() { ++kept_; }

@@ -21,8 +21,9 @@ namespace taskwire::detail {
 
 class session;
 
-/// Opens one session after another, and restores on each the recorded topology, then publishers and
-/// consumers. `proto::recovery` decides when to connect where; this class does it.
+/// The core of a client: it opens one session after another, and restores on each the recorded
+/// topology, then publishers and consumers. `proto::recovery` decides when to connect where; this
+/// class does it.
 ///
 /// *Lifetimes*: kept alive by its pending operations. When the io_context destroys these, all
 /// handlers that wait for the client are destroyed too, uncalled.

@@ -113,8 +113,8 @@ bool is_at_home(const Handler& handler, const strand& home) {
         return is_same(asio::get_associated_executor(handler, home), home);
 }
 
-/// Completes a handler that runs on the strand. The connection's loops keep the io_context at work
-/// while it waits.
+/// The poster of a handler that runs on the strand. The connection's loops keep the io_context
+/// at work while it waits.
 template <class Handler>
 class home_poster {
   public:
@@ -132,8 +132,8 @@ class home_poster {
     completion_queue* queue_;
 };
 
-/// Completes a handler that runs elsewhere: it is posted there when the handlers of the strand that
-/// were due before it have run. Keeps its executor at work until then.
+/// The poster of a handler that runs elsewhere: it is posted there when the handlers of the
+/// strand that were due before it have run. Keeps its executor at work until then.
 ///
 /// Asio 1.22 has no work guard for a strand on any_io_executor; an executor that tracks its
 /// outstanding work is one.

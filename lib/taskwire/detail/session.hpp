@@ -19,7 +19,7 @@ namespace taskwire::detail {
 
 class connector;
 
-/// Runs the machine on a socket: the only class that knows both.
+/// The machine on a socket: the only class that knows both.
 ///
 /// Three small loops read, write and keep the deadline, all on one strand. Each wake-up is a turn:
 /// it handles the machine's events, runs the completions that these cause, and writes what all of

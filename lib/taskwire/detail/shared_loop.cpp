@@ -32,7 +32,7 @@ class signals_blocked {
 
 } // namespace
 
-/// Queues handlers for whoever holds the lock. Its sockets and timers belong to the reactor.
+/// A queue of handlers for whoever holds the lock. Its sockets and timers belong to the reactor.
 class shared_loop::executor {
   public:
     explicit executor(shared_loop& of) noexcept : loop_(&of) {}

@@ -18,7 +18,7 @@
 
 namespace taskwire::proto {
 
-/// Assembles a message from its method, header and body frames.
+/// A message that is being put together from its method, header and body frames.
 ///
 /// While all frames are in the input buffer nothing is copied; `spill()` copies them to memory of
 /// their own before the buffer is reused. A body in several frames is copied once; the frames of a

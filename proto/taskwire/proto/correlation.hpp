@@ -12,7 +12,7 @@ namespace taskwire::proto {
 /// sequence number. A basic.return has no tag; this header names its publish.
 inline constexpr std::string_view return_correlation_header = "taskwire-sequence";
 
-/// Writes that header, and reads it.
+/// The writer and reader of that header.
 class correlation {
   public:
     /// Puts the number in front of the headers, which live here until the next call.

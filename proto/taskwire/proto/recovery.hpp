@@ -192,7 +192,8 @@ constexpr bool is_legal(recovery_state state, std::size_t event) {
     return false;
 }
 
-/// Decides when to connect where, after a loss and at the start: one event in, one action out.
+/// The machine that decides when to connect where, after a loss and at the start: one event in, one
+/// action out.
 ///
 /// Endpoints are tried in turn, beginning behind the last one used; a round tries each once. The
 /// first round after a loss begins at once, every further one after a pause. It has no socket and

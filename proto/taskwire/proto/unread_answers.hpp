@@ -5,7 +5,8 @@
 
 namespace taskwire::proto {
 
-/// Counts answers that the peer asked for and has not read, so that it cannot ask without end.
+/// A count of the answers that the peer asked for and has not read, so that it cannot ask without
+/// end.
 ///
 /// The queue of a busy connection may never be empty, so sent bytes count as answers read: one for
 /// each `SizeMin` bytes, the smallest size of an answer's frame.

@@ -5,7 +5,8 @@
 namespace taskwire::proto {
 namespace {
 
-/// Takes the frames of one channel from the front of some bytes, each only if it is complete.
+/// A reader that takes the frames of one channel from the front of some bytes, each only if it is
+/// complete.
 class frame_taker {
   public:
     frame_taker(std::string_view bytes, std::uint64_t channel) : bytes_(bytes), channel_(channel) {}
