@@ -219,7 +219,8 @@ void desk::start_waiting() {
             run(*next, std::move(batch));
         if (is_count_reached())
             begin_drain(false);
-        if (channels_.has_rota() || is_count_reached() || is_worn_out) // which may be over already
+        // A task that is dropped has left at once: the channels that rested for it go on.
+        if (channels_.has_rota() || is_count_reached() || is_worn_out)
             make_room();
     }
 }

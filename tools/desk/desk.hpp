@@ -51,7 +51,8 @@ enum class copy_result {
 /// task runs on; when any channel gets the task again, that claim takes the old one's place.
 /// Meanwhile deliveries of other tasks wait until a slot is free. A task that has cost so many runs
 /// that the next loss sends it to the failed queue runs alone: a crash counts for all tasks of the
-/// worker. So does a task that tries whether the command still fails: see breaker.
+/// worker. So does a task that tries whether the command still fails: see breaker. When to drain,
+/// stop or give up is the decision of a shift.
 ///
 /// *in* tells what has happened, *do* what the owner wants, *out* what is to be done, *ask* changes
 /// nothing. *Thread safety*: none.
@@ -96,7 +97,7 @@ class desk {
     void connection_ended(time_point now);
     void on_deadline(time_point now);
 
-    // do; a shift says when
+    // do
     /// The worker was told to end: it drains, tasks that have not begun go back at once, and copies
     /// get only some seconds.
     void stop(time_point now);
@@ -159,7 +160,7 @@ class desk {
         finished_task task = {};
         std::uint64_t lease = 0;
         std::size_t channel = 0;
-        std::uint64_t lost_runs = 0; // if the broker has taken it back; 0: it is not late
+        std::uint64_t lost_runs = 0; // of a task that is overdue, with this run; else 0
     };
 
     // desk.cpp: from a delivery to its run

@@ -55,7 +55,7 @@ struct held_task {
 
     std::uint64_t lost_runs = 0; // before this one
     bool must_be_noted = false;  // see lost_run_count
-    bool is_overtaken = false;   // only this worker knows of them: see overtaken_tasks
+    bool is_overtaken = false;   // only this worker knows that count: see overtaken_tasks
 
     std::size_t slot = 0;
     /// While its command runs: the task for which desk::ended will follow, the first of its batch.

@@ -71,7 +71,7 @@ std::string describe(const tasks::worker_options& how) {
     add("strict", desk.is_strict);
     add("rate_ms", std::chrono::ceil<milliseconds>(desk.rate.interval).count());
     add("breaker", desk.failure_count_max);
-    add("tasks", static_cast<std::int64_t>(desk.task_count_max));
+    add("tasks", desk.task_count_max == UINT64_MAX ? 0 : desk.task_count_max);
     add("empty", how.shift.ends_when_empty);
     add("idle_ms", how.shift.idle_time_max.value_or(0ms).count());
     add("time_ms", how.shift.time_max.value_or(0ms).count());
@@ -381,7 +381,12 @@ outcome run(std::uint64_t seed, bool tracing) {
 std::span<const regression> regressions() {
     static constexpr std::array found{
         regression{297514096656979, "a task of a failed batch was dropped with its lease"},
-        regression{1040298, "a clock that is behind sent an overdue task through all its rungs"}};
+        regression{410, "a clock that is behind sent an overdue task through all its rungs"},
+        regression{6545, "a delayed task whose copy was forbidden held up the end"},
+        regression{92849, "a missing rung gave a copy all its time again, after the last signal"},
+        regression{14285, "a task that was too late for a resting channel ran for ever"},
+        regression{286115, "a task that went back without a copy lost its count of runs"},
+        regression{744744, "a stop began a task of a failed batch"}};
     return found;
 }
 
