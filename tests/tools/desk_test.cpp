@@ -230,6 +230,35 @@ TEST_SUITE("a desk") {
         CHECK(at.one<order::run>().lost_runs == 1);
     }
 
+    TEST_CASE("runs the tasks of a failed batch in turn, also if nobody settles them") {
+        office at({.prefetch_count = 2, .batch_wait = 1s});
+        const auto first = at.deliver("a");
+        const auto second = at.deliver("b");
+        CHECK(at.end(first, verdict::failed).one<order::run>().task == first);
+        at.tasks.connection_lost(at.now);
+        CHECK(at.end(first).one<order::run>().task == second);
+    }
+
+    TEST_CASE("fills no batch beyond the number of tasks that it was told") {
+        office at({.channel_count = 2, .prefetch_count = 2, .task_count_max = 3, .batch_wait = 1s});
+        const auto first = at.deliver("a");
+        at.deliver("b");
+        at.deliver("c", 1);
+        at.deliver("d", 1);
+        CHECK(at.end(first).one<order::run>().batch.empty());
+    }
+
+    TEST_CASE("settles the bodies of two channels in two rows") {
+        office at({.slot_count = 4,
+                   .channel_count = 2,
+                   .prefetch_count = 4,
+                   .has_commands = false,
+                   .weights = {1, 1}});
+        const std::vector bodies{at.tasks.pass(0, at.now), at.tasks.pass(1, at.now)};
+        at.tasks.written(bodies, at.now);
+        CHECK(at.read().all<order::settle_row>().size() == 2);
+    }
+
     TEST_CASE("gives an early task back as soon as it drains") {
         office at;
         at.tasks.delivered(0, {.id = "a", .delay = {500ms}}, at.now);

@@ -23,7 +23,7 @@ class end_conduct {
           busy_at_(time.now()) {}
 
     // what happens
-    /// A task begins, ends or is sent on to a rung.
+    /// A task begins or ends.
     void on_task();
     void on_answer(bool is_empty);
     void on_taken_back() { empty_answers_ = 0; }

@@ -26,8 +26,9 @@ struct worker_options {
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
     duration clock_error{};
-    bool is_undisturbed = false; ///< no fault befalls it, and its connections are quick
-    bool is_of_format_1 = false; ///< it neither reads nor writes a delay_note
+    bool is_undisturbed = false;  ///< no fault befalls it, and its connections are quick
+    bool is_of_format_1 = false;  ///< it neither reads nor writes a delay_note
+    bool reader_may_stall = true; ///< for good, at a stop
     bool has_command_file = true;
     bool has_rungs = true; ///< for tasks that fail; else it may not declare them
     bool may_publish = true;

@@ -58,7 +58,7 @@ void worker::on_stop() {
     judge_.on_stop();
     if (std::exchange(is_stopped_, true))
         return;
-    if (all_.roll.chance(15)) {
+    if (all_.roll.chance(15) && options_.reader_may_stall) {
         is_reader_stalled_ = true;
         end_judge_.on_stalled_reader();
     }

@@ -194,6 +194,9 @@ class task_world {
         if (roll.chance(30))
             own.shift.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
         own.desk.hurries_copies = !own.shift.drain_time_max;
+        // No lease keeps a body: one that is unread for too long loses its run, which is no peace.
+        own.reader_may_stall = !is_peace() || own.desk.has_commands ||
+                               own.shift.drain_time_max.value_or(0s) < own.desk.ack_deadline / 2;
     }
 
     /// What it lacks, or may not do.
@@ -380,7 +383,6 @@ outcome run(std::uint64_t seed, bool tracing) {
 
 std::span<const regression> regressions() {
     static constexpr std::array found{
-        regression{297514096656979, "a task of a failed batch was dropped with its lease"},
         regression{410, "a clock that is behind sent an overdue task through all its rungs"},
         regression{6545, "a delayed task whose copy was forbidden held up the end"},
         regression{92849, "a missing rung gave a copy all its time again, after the last signal"},
