@@ -43,7 +43,7 @@ struct desk_options {
         if (has_commands)
             return prefetch_count;
         const std::size_t all = std::accumulate(weights.begin(), weights.end(), std::size_t{0});
-        return std::max<std::size_t>(prefetch_count * weights[queue] / all, 1);
+        return all == 0 ? 1 : std::max<std::size_t>(prefetch_count * weights[queue] / all, 1);
     }
     bool has_batches() const { return has_commands && prefetch_count > 1; }
     /// True if a rota chooses the channels. Then each rests until it is told to resume.

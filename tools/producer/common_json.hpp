@@ -113,8 +113,8 @@ class common_json {
     }
 
     bool unescape() {
-        constexpr std::string_view letters = R"("\/bfnrt)";
-        const std::size_t which = at_ == end_ ? std::string_view::npos : letters.find(*at_++);
+        constexpr std::string_view escapes = R"("\/bfnrt)";
+        const std::size_t which = at_ == end_ ? std::string_view::npos : escapes.find(*at_++);
         if (which == std::string_view::npos)
             return false;
         unescaped_.append(text_).push_back("\"\\/\b\f\n\r\t"[which]);

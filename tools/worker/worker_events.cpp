@@ -148,17 +148,17 @@ void worker::watch_shift() {
 }
 
 void worker::obey(const desk::shift_event& what) {
-    using kind = desk::shift_event::kind;
+    using said = desk::shift_event::kind;
     switch (what.what) {
-    case kind::ask_if_empty:
+    case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);
-    case kind::abort_start:
+    case said::abort_start:
         return abort_start_.emit(asio::cancellation_type::terminal);
-    case kind::die:
+    case said::die:
         crew_.kill();
         say_.line().erase();
         ::_exit(exit_by_signal(what.signal));
-    case kind::draining:
+    case said::draining:
         return lookout_.on_draining();
     default:
         return lookout_.say(describe(what, options_, context_.hosts));
