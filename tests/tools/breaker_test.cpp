@@ -67,14 +67,14 @@ TEST_SUITE("breaker") {
 TEST_CASE("tasks that run for hours do not hold up others when some have failed") {
     using namespace std::chrono_literals;
     breaker one(3);
-    const breaker::clock::time_point begin{1h};
-    one.on_failure(begin);
-    CHECK(one.may_begin(1, begin));
-    CHECK_FALSE(one.may_begin(2, begin));
-    REQUIRE(one.may_begin(2, begin + breaker::pause_last));
-    one.on_begin(3, begin + breaker::pause_last);
-    CHECK_FALSE(one.may_begin(3, begin + breaker::pause_last));
-    CHECK(one.may_begin(3, begin + 2 * breaker::pause_last));
+    const breaker::clock::time_point start{1h};
+    one.on_failure(start);
+    CHECK(one.may_begin(1, start));
+    CHECK_FALSE(one.may_begin(2, start));
+    REQUIRE(one.may_begin(2, start + breaker::pause_last));
+    one.on_begin(3, start + breaker::pause_last);
+    CHECK_FALSE(one.may_begin(3, start + breaker::pause_last));
+    CHECK(one.may_begin(3, start + 2 * breaker::pause_last));
 }
 
 } // namespace taskwire::tools::desk

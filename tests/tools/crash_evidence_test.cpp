@@ -6,16 +6,16 @@ namespace taskwire::tools::desk {
 
 namespace {
 
-constexpr std::uint64_t limit = 3;
+constexpr std::uint64_t lost_run_limit = 3;
 
 /// How a task of a classic queue is judged.
 lost_run_count judge_uncounted(crash_evidence& evidence, bool is_redelivered,
                                std::uint64_t noted = 0) {
-    return evidence.judge({is_redelivered, noted, std::nullopt}, limit);
+    return evidence.judge({is_redelivered, noted, std::nullopt}, lost_run_limit);
 }
 
 lost_run_count judge_counted(crash_evidence& evidence, std::uint64_t noted, std::uint64_t counted) {
-    return evidence.judge({counted > 0, noted, counted}, limit);
+    return evidence.judge({counted > 0, noted, counted}, lost_run_limit);
 }
 
 } // namespace
@@ -33,7 +33,7 @@ TEST_SUITE("crash evidence") {
     TEST_CASE("the last one is not noted: the task fails") {
         crash_evidence evidence;
         const lost_run_count last = judge_uncounted(evidence, true, 2);
-        CHECK(last.count == limit);
+        CHECK(last.count == lost_run_limit);
         CHECK_FALSE(last.must_be_noted);
     }
 
@@ -71,7 +71,7 @@ TEST_SUITE("crash evidence") {
         CHECK_FALSE(judge_counted(evidence, 0, 1).must_be_noted);
         for (const std::uint64_t counted : {2U, 3U, 40U}) {
             const lost_run_count judged = judge_counted(evidence, 0, counted);
-            CHECK(judged.count == limit - 1);
+            CHECK(judged.count == lost_run_limit - 1);
             CHECK(judged.must_be_noted);
         }
     }
@@ -81,7 +81,7 @@ TEST_SUITE("crash evidence") {
         CHECK_FALSE(judge_counted(evidence, 2, 0).must_be_noted);
         CHECK(judge_counted(evidence, 2, 0).count == 2);
         CHECK_FALSE(judge_counted(evidence, 2, 1).must_be_noted);
-        CHECK(judge_counted(evidence, 2, 1).count == limit);
+        CHECK(judge_counted(evidence, 2, 1).count == lost_run_limit);
     }
 }
 

@@ -9,7 +9,7 @@ namespace taskwire::tools::desk {
 
 namespace {
 
-constexpr finished_tasks::clock::time_point now{std::chrono::hours{1}};
+constexpr finished_tasks::clock::time_point noon{std::chrono::hours{1}};
 
 /// A worker in whose second slot the task "a" runs, and which has finished the task "done".
 struct memory {
@@ -19,11 +19,11 @@ struct memory {
     explicit memory(settler by, std::string_view lease = {}) {
         running[1].by = by;
         running[1].lease = lease;
-        finished.add({.id = "done"}, now);
+        finished.add({.id = "done"}, noon);
     }
     known_as see(std::string id, bool is_again = true, std::string_view lease = {}) {
         const recognition seen =
-            recognize({.id = std::move(id)}, is_again, lease, running, finished, now);
+            recognize({.id = std::move(id)}, is_again, lease, running, finished, noon);
         const bool is_running = seen.what != known_as::nothing && seen.what != known_as::finished;
         CHECK(seen.run == (is_running ? 1 : 0));
         return seen.what;
@@ -46,7 +46,7 @@ TEST_SUITE("recognition") {
         CHECK(all.see("done", false) == known_as::nothing); // another task like it
         CHECK(all.see("done") == known_as::finished);
         CHECK(all.see("done") == known_as::nothing);
-        all.finished.add({.id = "not acknowledged"}, now, false);
+        all.finished.add({.id = "not acknowledged"}, noon, false);
         CHECK(all.see("not acknowledged", false) == known_as::finished);
         CHECK(all.see("not acknowledged", false) == known_as::nothing);
     }

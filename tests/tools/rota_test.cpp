@@ -22,7 +22,7 @@ struct backlog {
         tasks.connection_open(true, now);
         while (count < 10'000) {
             while (const auto next = tasks.poll())
-                std::visit([this](const auto& what) { obey(what); }, *next);
+                std::visit([this](const auto& what) { this->obey(what); }, *next);
             REQUIRE((!events.empty() || tasks.deadline() != never));
             if (events.empty() || tasks.deadline() < events.begin()->first) {
                 tasks.on_deadline(now = tasks.deadline());

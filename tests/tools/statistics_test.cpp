@@ -6,7 +6,7 @@ namespace taskwire::tools::worker {
 
 TEST_CASE("the next retry is the first that is still due") {
     using namespace std::chrono_literals;
-    constexpr statistics::clock::time_point begin{};
+    static constexpr statistics::clock::time_point begin{};
     statistics counts(begin);
     const auto retry_in = [&counts](std::chrono::milliseconds time) {
         counts.add({.fate = desk::task_fate::retried, .retry_in = time}, begin);

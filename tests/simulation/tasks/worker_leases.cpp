@@ -20,7 +20,7 @@ void worker::obey(const order::lease& what) {
         answer->queue = leases_.emplace_back("lease." + std::to_string(all_.roll.next()));
     const auto time = options_.desk.lease_time;
     output_.call(
-        [=, this, &host = host_, by = output_.session()] {
+        [=, &host = host_, by = output_.session()] {
             switch (what.what) {
             case step::declare:
                 return host.declare(answer->queue, time);
