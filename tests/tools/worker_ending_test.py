@@ -168,6 +168,11 @@ class Limits(WorkerCase):
         out, _ = self.finish(process, expect=0)
         self.assertLess(time.time() - float(out), 9)
 
+    def test_time_that_is_left_holds_up_no_end(self):
+        self.given(b"1")
+        out, _ = self.work("--once", "--max-time", "1h", self.queue, "cat")
+        self.assertEqual(out, b"1")
+
     def test_time_is_up_but_not_for_what_runs(self):
         gate = Gate(self.folder.name)
         self.given(b"1", b"2")
