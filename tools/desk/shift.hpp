@@ -104,7 +104,7 @@ class shift {
     bool is_stopped() const { return is_stopped_; }
     bool has_fault() const { return status_.has_fault(); }
     bool is_broker_silent() const { return is_broker_silent_; }
-    /// True if the owner is to close, once stdout is read or no longer awaited.
+    /// True if the owner is to close. While awaits_reader(), stdout must be read first.
     bool is_over() const { return tasks_.is_at_end() || is_broker_silent_; }
     bool awaits_reader() const { return !has_given_up(); }
     /// True if it is to close without a further question to the broker.
