@@ -33,15 +33,20 @@ def known_mutations(root):
 
 
 def missing(root):
-    """Yields each name that does not exist, and each guarantee without a section of its own."""
+    """Yields each name that does not exist, each mutation that no page names, and each guarantee
+    without a section of its own."""
     known = {"Tests": known_tests(root), "Mutations": known_mutations(root)}
+    named = set()
     for page in PAGES:
         text = (root / page).read_text()
         for kind, names in re.findall(r"^(Tests|Mutations): (.*?)(?:\n\n|\Z)", text,
                                       re.MULTILINE | re.DOTALL):
             for name in re.findall(r"`([^`]+)`", " ".join(names.split())):
+                named.add(name)
                 if name not in known[kind]:
                     yield f"{page}: {kind}: there is no `{name}`"
+    for name in sorted(known["Mutations"] - named):
+        yield f"mutations.toml: no page names `{name}`; delete it, or name it in {GUARANTEES}"
     section = (root / "README.md").read_text().split("## What is guaranteed\n")[1].split("\n## ")[0]
     promised = re.findall(r"^\d+(?=\. )", section, re.MULTILINE)
     proved = re.findall(r"^## (\d+)\. ", (root / GUARANTEES).read_text(), re.MULTILINE)
