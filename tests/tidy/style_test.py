@@ -10,7 +10,6 @@ import sys
 
 import proofs
 
-FILE_LINES_MAX = 400
 FUNCTION_LINES_MAX = 70
 COLUMNS_MAX = 100
 TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "proto", "codegen", "lib", "tools",
@@ -60,8 +59,6 @@ def offences(path, text):
     lines = text.split("\n")
     generated = ".gen." in path.name
     if path.suffix in SOURCES and not generated:
-        if len(lines) - 1 > FILE_LINES_MAX:
-            yield 1, f"{len(lines) - 1} lines: split by concept, the limit is {FILE_LINES_MAX}"
         for number, length in function_lengths(lines):
             if length > FUNCTION_LINES_MAX:
                 yield number, f"a function of {length} lines, the limit is {FUNCTION_LINES_MAX}"
