@@ -12,7 +12,7 @@ function(taskwire_label_tests)
 endfunction()
 function(taskwire_set_labels)
     set(own_broker "^(broker|chaos[.][^p]|tools.(producer-faults|worker-(cluster|lease|outage|silence))$)")
-    set(slow "^(bench-(guard|peers|scaling)|chaos[.][^p]|fuzz$|package-|simulation-f)|-(recent|sample)$")
+    set(slow "^(bench-(guard|peers|scaling)|chaos[.][^p]|fuzz$|package-|released.headers|simulation-f)|-(recent|sample)$")
     # Of the five places that run.sh gives, a test takes two. The fifth is for one of those that
     # mostly wait for a broker's timeouts.
     set(waiting "[-.](away|producer-faults|worker-(cluster|health|lease|outage|retry|silence))$")
