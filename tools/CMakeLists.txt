@@ -63,7 +63,7 @@ target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJEC
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp message_copy.cpp
         message_id.cpp queue_plan.cpp queues.cpp retry_delays.cpp table_json.cpp work_queue_name.cpp
-        base64.cpp task_line.cpp
+        base64.cpp high_priority_rungs.cpp task_line.cpp
     USES taskwire_tools_cli taskwire_tools_desk nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # The tools without main(), for their tests. No tool sees another.

@@ -171,6 +171,62 @@ class Delays(DelayCase):
         self.until_count(1, self.rung(86_400_000))
 
 
+class Priorities(DelayCase):
+    """On RabbitMQ 4.0 to 4.2 only the head of a rung expires, and a high priority takes the head."""
+    rungs_ms = (*RUNGS_MS, 3_000)
+
+    def produce(self, *arguments, lines=None):
+        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, self.queue, *arguments],
+                       input=lines, check=True, timeout=60)
+
+    def assert_separate(self, time_ms, normal, high):
+        """The numbers of tasks that wait; other versions need no second rung."""
+        is_needed = (4, 0) <= self.version < (4, 3)
+        self.assertEqual(self.exists(self.high_rung(time_ms)), is_needed)
+        self.until_count(normal if is_needed else normal + high, self.rung(time_ms))
+        if is_needed:
+            self.until_count(high, self.high_rung(time_ms))
+
+    def test_a_later_task_with_a_high_priority_holds_up_no_other(self):
+        self.declare()
+        worker = self.start("--retry", "3s", "--jitter", "0", "--max-tasks", "4", self.queue, "--shell",
+                            "echo $(cat) $TASK_PRIORITY; [ $TASK_ATTEMPT = 2 ]")
+        self.produce("normal")
+        self.hear(worker, "attempt 2 in")
+        self.produce("--delay", "1s", "--priority", "9", "urgent")
+        self.assertEqual(self.finish(worker, expect=0)[0], b"normal\nurgent 9\nnormal\nurgent 9\n")
+
+    def test_the_producer_separates_them(self):
+        self.declare()
+        self.produce("--delay", "1h", "--priority", "4", "normal")
+        self.produce("--delay", "1h", "--priority", "5", "high")
+        self.produce("--delay", "1h", "--jsonl", lines=b'{"body":"normal"}\n{"body":"high","priority":9}\n')
+        self.assert_separate(3_600_000, normal=2, high=2)
+
+    def test_the_worker_separates_retries_and_early_tasks(self):
+        self.given_early(b"early", delay_ms=5_000_000)
+        self.publish(b"early", priority=9, headers={"task-not-before": int(now_ms() + 5_000_000)})
+        self.publish(b"fails")
+        self.publish(b"fails", priority=9)
+        self.work("--retry", "1h", "--max-tasks", "2", self.queue, "false")
+        self.assert_separate(3_600_000, normal=2, high=2)
+
+    def test_exit_when_empty_waits_for_a_high_priority_which_is_kept(self):
+        self.declare()
+        self.produce("--delay", "2s", "--priority", "9", "task")
+        out, _ = self.work("--exit-when-empty", "--retry", "1s", self.queue, "--shell",
+                           "echo $TASK_PRIORITY; [ $TASK_ATTEMPT = 2 ]")
+        self.assertEqual(out, b"9\n9\n")
+
+    def test_without_a_rung_of_their_own_they_wait_in_the_shared_one(self):
+        self.given(b"fails", priority=9)
+        self.channel.queue_declare(self.failed, durable=True)
+        self.channel.queue_declare(self.rung(3_600_000), durable=True, arguments=self.rung_arguments(3_600_000))
+        _, err = self.work("--must-exist", "--retry", "1h", "--once", self.queue, "false")
+        self.until_count(1, self.rung(3_600_000))
+        self.assertEqual("topology --priorities" in err, (4, 0) <= self.version < (4, 3), err)
+
+
 if __name__ == "__main__":
     producer, worker, broker_sh, folder = sys.argv[1:5]
     worker_support.use(producer, worker, subprocess.check_output([broker_sh, "url", folder],

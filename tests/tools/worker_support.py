@@ -155,6 +155,7 @@ class WorkerCase(ProcessCase):
             connection = pika.BlockingConnection(pika.URLParameters(URL))
             for each in self.rungs_ms:
                 connection.channel().queue_delete(self.rung(each))
+                connection.channel().queue_delete(self.high_rung(each))
             connection.close()
         try:
             for name in (self.queue, self.failed):
@@ -165,6 +166,9 @@ class WorkerCase(ProcessCase):
 
     def rung(self, time_ms):
         return f"{self.queue}.retry.{time_ms}"
+
+    def high_rung(self, time_ms):
+        return f"{self.queue}.retry.high.{time_ms}"
 
     def rung_arguments(self, time_ms):
         return {"x-queue-type": "quorum", "x-message-ttl": time_ms, "x-dead-letter-exchange": "",

@@ -37,6 +37,9 @@ class Topology(WorkerCase):
             self.assertIn("missing", states[name])
             self.assertFalse(self.exists(name))
 
+    def test_priorities_add_a_rung_for_each_time(self):
+        self.assertEqual(list(self.states("--priorities")), [*self.states(), *map(self.high_rung, RUNGS)])
+
     def test_what_a_worker_has_made_is_as_planned(self):
         self.work("--exit-when-empty", self.queue, "cat")
         states = self.states()

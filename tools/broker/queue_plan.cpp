@@ -58,8 +58,14 @@ std::string failed_queue_of(const std::string& queue) {
     return queue + ".failed";
 }
 
-std::string rung_of(const std::string& queue, std::chrono::milliseconds time) {
-    return fmt::format("{}.retry.{}", queue, time.count());
+bool needs_high_priority_rungs(const broker_version& on) {
+    return on >= broker_version{4, 0, 0} && on < broker_version{4, 3, 0};
+}
+
+std::string rung_of(const std::string& queue, std::chrono::milliseconds time,
+                    rung_priority priority) {
+    return fmt::format("{}.retry.{}{}", queue, priority == rung_priority::high ? "high." : "",
+                       time.count());
 }
 
 planned_queue plan_work_queue(const std::string& queue, queue_type type,
@@ -89,8 +95,9 @@ planned_queue plan_failed_queue(const std::string& failed_queue, const broker_ve
     return {failed_queue, std::move(arguments), std::move(former)};
 }
 
-planned_queue plan_rung(const std::string& queue, std::chrono::milliseconds time) {
-    return {rung_of(queue, time), arguments_for_waiting(queue, time)};
+planned_queue plan_rung(const std::string& queue, std::chrono::milliseconds time,
+                        rung_priority priority) {
+    return {rung_of(queue, time, priority), arguments_for_waiting(queue, time)};
 }
 
 planned_queue plan_lease(const std::string& queue, const std::string& id,
@@ -120,13 +127,14 @@ std::string safe_policy(const std::string& queue, const std::string& vhost) {
 }
 
 std::vector<planned_queue> plan_rungs(const std::string& queue,
-                                      std::vector<std::chrono::milliseconds> times) {
+                                      std::vector<std::chrono::milliseconds> times,
+                                      rung_priority priority) {
     std::sort(times.begin(), times.end());
     times.erase(std::unique(times.begin(), times.end()), times.end());
     std::vector<planned_queue> result;
     result.reserve(times.size());
     for (const std::chrono::milliseconds each : times)
-        result.push_back(plan_rung(queue, each));
+        result.push_back(plan_rung(queue, each, priority));
     return result;
 }
 

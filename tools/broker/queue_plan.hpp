@@ -6,6 +6,7 @@
 #include <taskwire/table.hpp>
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,10 +39,23 @@ class planned_queue {
 /// The longest time of a rung: what fits into 32 bits is safe with every version.
 inline constexpr std::chrono::milliseconds rung_time_max{4'294'967'295};
 
+/// On RabbitMQ 4.0 to 4.2 a quorum queue expires only the message that it would deliver next, and
+/// prefers those with a priority above 4. In one rung, tasks of the two kinds would hold each other
+/// up, so there those with a high priority wait in rungs of their own.
+/// Source: rabbit_fifo.erl, expire_msgs/4; rabbit_fifo_q.erl, next/1.
+enum class rung_priority { normal, high };
+
+bool needs_high_priority_rungs(const broker_version& on);
+constexpr bool is_high_priority(std::optional<std::uint8_t> priority) {
+    return priority > 4;
+}
+
 /// `mails` -> `mails.failed`
 std::string failed_queue_of(const std::string& queue);
-/// `mails`, 10 s -> `mails.retry.10000`
-std::string rung_of(const std::string& queue, std::chrono::milliseconds time);
+/// `mails`, 10 s -> `mails.retry.10000`, or `mails.retry.high.10000`. The time comes last, because
+/// workers of every release read it from there.
+std::string rung_of(const std::string& queue, std::chrono::milliseconds time,
+                    rung_priority priority = rung_priority::normal);
 
 /// Dead letters go to `failed_queue`; a quorum queue loses none of them. It refuses what it cannot
 /// hold.
@@ -55,11 +69,13 @@ planned_queue plan_failed_queue(const std::string& failed_queue, const broker_ve
 /// A quorum queue whose tasks go to the end of `queue` when they have waited for `time`. It keeps
 /// them until `queue` has them, and refuses what it cannot hold. It never expires: a queue that
 /// does takes its tasks along. *Units*: `time` is from 1 ms to rung_time_max.
-planned_queue plan_rung(const std::string& queue, std::chrono::milliseconds time);
+planned_queue plan_rung(const std::string& queue, std::chrono::milliseconds time,
+                        rung_priority priority = rung_priority::normal);
 
 /// One rung for each different time, the shortest first.
 std::vector<planned_queue> plan_rungs(const std::string& queue,
-                                      std::vector<std::chrono::milliseconds> times);
+                                      std::vector<std::chrono::milliseconds> times,
+                                      rung_priority priority = rung_priority::normal);
 
 /// `QUEUE.lease.<id>`: like a rung, but for the copy of one task that runs for long. It goes back
 /// to `queue` if the task's worker does not renew it in time.

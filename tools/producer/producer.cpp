@@ -250,8 +250,8 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
         std::optional<line_fault> fault;
         if (options_.jsonl && !each.too_large && !is_stopped()) {
             fault = json_.read(each.body);
-            if (!fault && lacks_rung(json_.settings().start))
-                co_await add_rungs(json_.settings().start);
+            if (!fault && lacks_rung(json_.settings()))
+                co_await add_rungs(start_for(&json_.settings()), priority_for(&json_.settings()));
         }
         if (is_full(each.body.size()))
             co_await await_room(each.body.size());

@@ -2,6 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <broker/connection_watch.hpp>
+#include <broker/high_priority_rungs.hpp>
 #include <broker/message_id.hpp>
 #include <console/rate_meter.hpp>
 #include <console/reporter.hpp>
@@ -77,9 +78,9 @@ class producer {
     asio::awaitable<void> find_target();
     asio::awaitable<bool> open_at_target();
     asio::awaitable<void> find_queue();
-    asio::awaitable<void> prepare_rungs(task_start start);
-    bool lacks_rung(const task_start& start) const;
-    asio::awaitable<void> add_rungs(task_start start);
+    asio::awaitable<void> prepare_rungs(task_start start, std::optional<std::uint8_t> priority);
+    bool lacks_rung(const own_settings& task) const;
+    asio::awaitable<void> add_rungs(task_start start, std::optional<std::uint8_t> priority);
     asio::awaitable<void> find_copied_queues();
     asio::awaitable<void> look_for_moved_tasks();
 
@@ -88,6 +89,9 @@ class producer {
     bool is_unread() const { return (output_ && output_->pending() > 0) || rejects_.pending() > 0; }
 
     // producer_messages.cpp: a task becomes a message
+    /// `own`: what the task's line of --jsonl sets, or null.
+    task_start start_for(const own_settings* own) const;
+    std::optional<std::uint8_t> priority_for(const own_settings* own) const;
     std::string make_id(std::string_view body, std::uint64_t line);
     /// Body: a view, or a string, which is not copied if it is large.
     template <class Body>
@@ -149,6 +153,7 @@ class producer {
     doubtful_tasks doubtful_;
     spec::basic::publish method_;
     std::optional<std::chrono::milliseconds> longest_rung_; // it and all shorter ones are prepared
+    high_priority_rungs high_priority_{options_.queue, true, says_};
 
     std::optional<std::uint64_t> total_; // tasks in the input, if known
     std::optional<clock::time_point> started_;

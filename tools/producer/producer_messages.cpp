@@ -7,6 +7,15 @@
 /// A task becomes a message.
 namespace taskwire::tools::producer {
 
+task_start producer::start_for(const own_settings* own) const {
+    return own != nullptr && own->start.is_given() ? own->start : start_of(options_);
+}
+
+std::optional<std::uint8_t> producer::priority_for(const own_settings* own) const {
+    return own != nullptr && own->properties.priority ? own->properties.priority
+                                                      : options_.properties.priority;
+}
+
 std::string producer::make_id(std::string_view body, std::uint64_t line) {
     switch (options_.id) {
     case id_choice::sha256:
@@ -27,15 +36,15 @@ void producer::submit(Body body, tracked_task task, const own_settings* own) {
     last_line_ = task.line;
     task.size = body.size();
     const auto now = std::chrono::system_clock::now();
-    const postponement until =
-        postpone(has_own && own->start.is_given() ? own->start : start_of(options_), now);
+    const postponement until = postpone(start_for(own), now);
     const auto& common =
         properties_.make(id, static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now)),
                          task.file, until);
     spec::basic::publish method = method_;
     std::string rung; // the tracker takes the task's own copy away
     if (until.rung) {
-        rung = rung_of(options_.queue, *until.rung);
+        rung = rung_of(options_.queue, *until.rung,
+                       high_priority_.choose(*until.rung, priority_for(own)));
         method.routing_key = rung;
         task.routing_key = rung;
     } else if (has_own && options_.exchange) {

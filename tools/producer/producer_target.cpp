@@ -24,7 +24,7 @@ asio::awaitable<void> producer::find_target() {
         const std::vector<binding> bindings = bindings_of(options_.shared);
         co_await bind_queue(client_, options_.queue, bindings);
         if (!fault_)
-            co_await prepare_rungs(start_of(options_));
+            co_await prepare_rungs(start_of(options_), options_.properties.priority);
         co_await find_copied_queues();
         co_return;
     }
@@ -82,7 +82,8 @@ asio::awaitable<void> producer::find_queue() {
 /// Delayed tasks wait there. A rung with other arguments would lose them, or keep them for another
 /// time. If the user may not declare rungs, an administrator may have done it: publishing will
 /// tell.
-asio::awaitable<void> producer::prepare_rungs(task_start start) {
+asio::awaitable<void> producer::prepare_rungs(task_start start,
+                                              std::optional<std::uint8_t> priority) {
     const auto times = needed_rungs(start, std::chrono::system_clock::now());
     const std::vector<planned_queue> rungs = plan_rungs(options_.queue, times);
     for (const planned_queue& rung : rungs) {
@@ -101,25 +102,32 @@ asio::awaitable<void> producer::prepare_rungs(task_start start) {
             co_return;
         }
     }
-    if (!times.empty())
+    if (is_high_priority(priority))
+        for (const std::chrono::milliseconds each : times)
+            co_await high_priority_.prepare(client_, each);
+    if (!times.empty() && times.back() > longest_rung_)
         longest_rung_ = times.back();
 }
 
-bool producer::lacks_rung(const task_start& start) const {
-    return start.is_given() &&
-           postpone(start, std::chrono::system_clock::now()).rung > longest_rung_;
+bool producer::lacks_rung(const own_settings& task) const {
+    const task_start start = start_for(&task);
+    if (!start.is_given())
+        return false;
+    const auto rung = postpone(start, std::chrono::system_clock::now()).rung;
+    return rung > longest_rung_ ||
+           (rung && is_high_priority(priority_for(&task)) && !high_priority_.is_prepared(*rung));
 }
 
-/// For a line of --jsonl that waits for longer than all before it. Earlier tasks are settled first,
-/// so that nobody else waits for the broker meanwhile.
-asio::awaitable<void> producer::add_rungs(task_start start) {
+/// For a line of --jsonl that needs another rung than all before it. Earlier tasks are settled
+/// first, so that nobody else waits for the broker meanwhile.
+asio::awaitable<void> producer::add_rungs(task_start start, std::optional<std::uint8_t> priority) {
     while (!is_stopped() && (tracker_.outstanding() > 0 || blocked_ || !watch_.is_connected()))
         co_await changed_.wait();
     if (is_stopped())
         co_return;
     try {
-        std::function<asio::awaitable<void>()> prepare = [this, start] {
-            return prepare_rungs(start);
+        std::function<asio::awaitable<void>()> prepare = [this, start, priority] {
+            return prepare_rungs(start, priority);
         };
         co_await watch_.repeat_until_done(std::move(prepare));
     } catch (const error& fault) {

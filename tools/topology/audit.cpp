@@ -25,6 +25,12 @@ std::string doubt(const std::string& queue) {
     return fmt::format("nobody can tell whether tasks are in '{}': you may not read it", queue);
 }
 
+std::vector<rung_priority> priorities_of(const topology_options& options) {
+    if (options.has_priorities)
+        return {rung_priority::normal, rung_priority::high};
+    return {rung_priority::normal};
+}
+
 } // namespace
 
 audit::audit(asio::io_context& io, const topology_options& options, const connect_options& to,
@@ -89,9 +95,11 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
     std::vector<planned_queue> result;
     result.push_back(plan_work_queue(options_.queue, options_.shared.type, options_.failed_queue));
     result.push_back(plan_failed_queue(options_.failed_queue, version_of(server)));
-    std::vector<planned_queue> rungs =
-        plan_rungs(options_.queue, with_delay_rungs(options_.retries.times));
-    std::move(rungs.begin(), rungs.end(), std::back_inserter(result));
+    for (const rung_priority priority : priorities_of(options_)) {
+        std::vector<planned_queue> rungs =
+            plan_rungs(options_.queue, with_delay_rungs(options_.retries.times), priority);
+        std::move(rungs.begin(), rungs.end(), std::back_inserter(result));
+    }
     co_return result;
 }
 
@@ -176,9 +184,11 @@ asio::awaitable<void> audit::prune() {
 /// No method lists queues, so this asks for each time that may have been used.
 asio::awaitable<std::vector<audit::rung>> audit::find_unused() {
     std::vector<rung> result;
-    const auto times = unused_times(options_.retries.times, options_.former_delays);
-    for (const std::chrono::milliseconds time : times) {
-        std::string name = rung_of(options_.queue, time);
+    std::vector<std::string> names;
+    for (const auto time : unused_times(options_.retries.times, options_.former_delays))
+        for (const rung_priority priority : priorities_of(options_))
+            names.push_back(rung_of(options_.queue, time, priority));
+    for (std::string& name : names) {
         const queue_answer answer = co_await survey(carrier_, name);
         if (const auto* counts = std::get_if<queue_counts>(&answer))
             result.push_back({std::move(name), std::to_string(counts->ready)});

@@ -50,7 +50,10 @@ option_group queue_options(topology_options& out) {
                             spell_retry_delays(out.retries), {"none"}),
               "times after which a failed task is tried again ({default})"},
              {"--failed-queue", takes::text("NAME", out.failed_queue),
-              "where failed tasks are kept (QUEUE.failed)"}}};
+              "where failed tasks are kept (QUEUE.failed)"},
+             {"--priorities", takes::nothing(out.has_priorities),
+              "include the retry queues in which tasks with a priority above 4 wait on RabbitMQ "
+              "4.0 to 4.2"}}};
 }
 
 option_group action_options(topology_options& out, bool& prunes) {

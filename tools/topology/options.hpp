@@ -18,6 +18,7 @@ struct topology_options {
     std::string queue;
     std::string failed_queue;
     retry_delays retries;
+    bool has_priorities = false; // some tasks have a high one
     action what = action::compare;
     std::vector<std::chrono::milliseconds> former_delays; // prune: besides the usual ones
     bool is_confirmed = false;                            // --yes

@@ -113,14 +113,10 @@ asio::awaitable<bool> census::is_queue_empty(std::size_t queue) {
 
 void census::on_event(const desk::task_event& what) {
     using kind = desk::task_event::kind;
-    rungs& waiting = queues_[what.from.value_or(0)].waiting;
-    if (what.what == kind::delayed)
-        waiting.on_retry(what.time, clock::now());
     if (what.what == kind::kept)
-        waiting.on_kept();
+        queues_[what.from.value_or(0)].waiting.on_kept();
     if (what.what != kind::over || what.end.fate != desk::task_fate::retried)
         return;
-    waiting.on_retry(what.end.rung, clock::now(), what.end.retry_in);
     if (next_check_.expiry() > clock::now() + what.end.retry_in)
         next_check_.cancel(); // it would be too late
 }

@@ -13,12 +13,16 @@ namespace taskwire::tools::worker {
 using desk::copy_result;
 
 parking::parking(carrier& by, parking_queues queues, reporter& say, handlers tell)
-    : by_(by), queues_(std::move(queues)), say_(say), tell_(std::move(tell)) {}
+    : by_(by),
+      queues_(std::move(queues)),
+      say_(say),
+      tell_(std::move(tell)),
+      high_priority_(queues_.work, queues_.may_create, say) {}
 
-std::string parking::queue_of(const desk::order::copy& where) const {
+std::string parking::queue_of(const destination& where) const {
     switch (where.to) {
     case place::rung:
-        return rung_of(queues_.work, where.rung);
+        return rung_of(queues_.work, where.rung, where.priority);
     case place::failed_queue:
         return queues_.failed;
     case place::own_queue:
@@ -27,10 +31,17 @@ std::string parking::queue_of(const desk::order::copy& where) const {
     return queues_.work;
 }
 
-asio::awaitable<copy_result> parking::keep(desk::order::copy where, task_copy copy,
+asio::awaitable<copy_result> parking::keep(desk::order::copy order, task_copy copy,
                                            std::string_view body) {
-    const std::string queue = queue_of(where);
+    destination where{std::move(order)};
+    std::string queue = queue_of(where);
     try {
+        const auto priority = copy.properties().priority;
+        if (where.to == place::rung && is_high_priority(priority)) {
+            co_await high_priority_.prepare(by_, where.rung);
+            where.priority = high_priority_.choose(where.rung, priority);
+            queue = queue_of(where);
+        }
         const bool is_usable = co_await declare_once(where);
         if (!is_usable)
             co_return copy_result::not_kept;
@@ -50,9 +61,12 @@ asio::awaitable<copy_result> parking::keep(desk::order::copy where, task_copy co
     co_return copy_result::not_kept;
 }
 
-copy_result parking::judge(const desk::order::copy& where, const publish_outcome& outcome) {
+copy_result parking::judge(const destination& where, const publish_outcome& outcome) {
     if (outcome.confirmed()) {
         told_.clear();
+        if (where.to == place::rung)
+            tell_.on_waiting(queue_of(where),
+                             where.retry_in.value_or(std::chrono::milliseconds{0}));
         return copy_result::kept;
     }
     // A task that goes back needs no copy: it is requeued.
@@ -68,12 +82,17 @@ copy_result parking::judge(const desk::order::copy& where, const publish_outcome
 }
 
 /// Somebody has deleted the queue, unless it is a rung that was never there.
-copy_result parking::judge_return(const desk::order::copy& where) {
+copy_result parking::judge_return(const destination& where) {
     const std::string queue = queue_of(where);
+    if (where.priority == rung_priority::high) {
+        high_priority_.forget(where.rung);
+        tell_.on_missing_rung(queue);
+        return copy_result::not_kept;
+    }
     const auto refusal = refused_.find(queue);
     const bool was_there = declared_.erase(queue) > 0 && refusal == refused_.end();
     if (was_there && where.to == place::rung)
-        tell_.on_missing_rung(where.rung);
+        tell_.on_missing_rung(queue);
     if (refusal == refused_.end())
         return copy_result::not_kept;
     const advice& why = refusal->second;
@@ -98,9 +117,10 @@ copy_result parking::refuse(const advice& what) {
 
 /// Declares a queue again when that has returned a copy: somebody has deleted it. Returns false if
 /// the queue cannot be used.
-asio::awaitable<bool> parking::declare_once(desk::order::copy where) {
+asio::awaitable<bool> parking::declare_once(destination where) {
     const std::string queue = queue_of(where);
-    if (where.to == place::own_queue || declared_.contains(queue))
+    if (where.to == place::own_queue || where.priority == rung_priority::high ||
+        declared_.contains(queue))
         co_return true;
     if (!queues_.may_create) {
         if (where.to == place::rung)
@@ -162,7 +182,7 @@ asio::awaitable<void> parking::check_permission() {
     co_await by_.rest(); // it may be long until it is needed
 }
 
-void parking::tell(const desk::order::copy& where, const std::string& problem) {
+void parking::tell(const destination& where, const std::string& problem) {
     if (std::exchange(told_, problem) == problem)
         return;
     const std::string queue = queue_of(where);

@@ -2,6 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <broker/carrier.hpp>
+#include <broker/high_priority_rungs.hpp>
 #include <console/reporter.hpp>
 #include <desk/desk.hpp>
 #include <worker/task_copy.hpp>
@@ -32,8 +33,10 @@ class parking {
     struct handlers {
         /// The user may not publish, so no copy can be kept.
         std::function<void(const advice&)> on_refused;
+        /// A rung has confirmed a copy, which stays there for `at_least` so long.
+        std::function<void(const std::string& rung, std::chrono::milliseconds at_least)> on_waiting;
         /// A rung that was there has been deleted.
-        std::function<void(std::chrono::milliseconds time)> on_missing_rung;
+        std::function<void(const std::string& rung)> on_missing_rung;
     };
 
     parking(carrier& by, parking_queues queues, reporter& say, handlers tell);
@@ -42,7 +45,7 @@ class parking {
     ~parking() = default;
 
     /// One attempt.
-    asio::awaitable<desk::copy_result> keep(desk::order::copy where, task_copy copy,
+    asio::awaitable<desk::copy_result> keep(desk::order::copy order, task_copy copy,
                                             std::string_view body);
 
     /// Asks whether the user may publish, by a message that goes to no queue. If not, it says so.
@@ -51,19 +54,25 @@ class parking {
   private:
     using place = desk::order::copy_place;
 
-    std::string queue_of(const desk::order::copy& where) const;
-    asio::awaitable<bool> declare_once(desk::order::copy where);
+    /// The desk names a rung by its time; which of the two it is depends on the task.
+    struct destination : desk::order::copy {
+        rung_priority priority = rung_priority::normal;
+    };
+
+    std::string queue_of(const destination& where) const;
+    asio::awaitable<bool> declare_once(destination where);
     asio::awaitable<std::string> declare_rung(std::chrono::milliseconds time);
-    desk::copy_result judge(const desk::order::copy& where, const publish_outcome& outcome);
-    desk::copy_result judge_return(const desk::order::copy& where);
+    desk::copy_result judge(const destination& where, const publish_outcome& outcome);
+    desk::copy_result judge_return(const destination& where);
     advice_context context(const std::string& queue) const;
     desk::copy_result refuse(const advice& what);
-    void tell(const desk::order::copy& where, const std::string& problem);
+    void tell(const destination& where, const std::string& problem);
 
     carrier& by_;
     parking_queues queues_;
     reporter& say_;
     handlers tell_;
+    high_priority_rungs high_priority_;
     std::set<std::string> declared_;        // queues, as far as we know
     std::map<std::string, advice> refused_; // rungs, and why; an administrator may do it
     std::string told_;                      // the last problem, reported once

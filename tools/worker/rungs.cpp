@@ -34,22 +34,22 @@ constexpr std::chrono::hours renewal_if_used{12};
 rungs::rungs(const std::string& queue, const std::vector<std::chrono::milliseconds>& times,
              reporter& say, std::string failed_queue, std::string remedy)
     : say_(say), failed_queue_(std::move(failed_queue)), remedy_(std::move(remedy)) {
-    for (const std::chrono::milliseconds each : std::set(times.begin(), times.end()))
-        rungs_.push_back({each, rung_of(queue, each), rung_watch(each)});
+    for (const rung_priority priority : {rung_priority::normal, rung_priority::high})
+        for (const std::chrono::milliseconds each : std::set(times.begin(), times.end()))
+            rungs_.push_back({each, priority, rung_of(queue, each, priority), rung_watch(each)});
 }
 
-void rungs::on_retry(std::chrono::milliseconds time, clock::time_point now,
+void rungs::on_retry(const std::string& name, clock::time_point now,
                      std::chrono::milliseconds at_least) {
     for (rung& each : rungs_) {
-        if (each.time == time) {
-            each.is = state::there;
-            each.own.add(now, now + at_least);
-        }
+        if (each.queue != name)
+            continue;
+        each.is = state::there;
+        each.own.add(now, now + at_least);
+        // A longer wait is seen in the queue itself.
+        const auto unseen = std::min<std::chrono::milliseconds>(each.time, move_time_max);
+        moving_until_ = std::max(moving_until_, now + unseen + move_time_max);
     }
-    // A longer wait is seen in the queue itself.
-    moving_until_ =
-        std::max(moving_until_,
-                 now + std::min<std::chrono::milliseconds>(time, move_time_max) + move_time_max);
 }
 
 asio::awaitable<bool> rungs::is_empty(carrier& by, rung& which) {
@@ -108,9 +108,9 @@ asio::awaitable<void> rungs::renew(carrier& by, rung& which, bool has_tasks) {
     }
 }
 
-void rungs::on_missing(std::chrono::milliseconds time, clock::time_point now) {
+void rungs::on_missing(const std::string& name, clock::time_point now) {
     for (rung& each : rungs_)
-        if (each.time == time)
+        if (each.queue == name)
             lose_all(each, now);
 }
 
@@ -129,6 +129,11 @@ void rungs::lose_all(rung& which, clock::time_point now) {
 
 asio::awaitable<bool> rungs::are_empty(carrier& by) {
     for (rung& each : rungs_) {
+        if (each.priority == rung_priority::high && each.is == state::unknown) {
+            const broker_version version = co_await by.version();
+            if (!needs_high_priority_rungs(version))
+                each.is = state::missing; // the broker would log the question as an error
+        }
         if (each.is == state::missing)
             continue;
         const bool has_none = co_await is_empty(by, each);

@@ -23,11 +23,11 @@ class rungs {
     rungs(const std::string& queue, const std::vector<std::chrono::milliseconds>& times,
           reporter& say, std::string failed_queue = {}, std::string remedy = {});
 
-    /// A task of this worker waits in the rung of that time, and for `at_least` so long.
-    void on_retry(std::chrono::milliseconds time, clock::time_point now,
-                  std::chrono::milliseconds at_least = {});
+    /// A task of this worker waits in the rung of that name, and for `at_least` so long.
+    void on_retry(const std::string& name, clock::time_point now,
+                  std::chrono::milliseconds at_least);
     /// That rung has been deleted.
-    void on_missing(std::chrono::milliseconds time, clock::time_point now);
+    void on_missing(const std::string& name, clock::time_point now);
     /// A task of this worker is in the failed queue.
     void on_kept() { kept_.add(); }
 
@@ -50,6 +50,7 @@ class rungs {
     enum class state { unknown, missing, there };
     struct rung {
         std::chrono::milliseconds time;
+        rung_priority priority;
         std::string queue;
         rung_watch watch;
         waiting_tasks own = {};

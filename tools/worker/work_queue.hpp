@@ -26,9 +26,13 @@ struct work_queue {
           context(make_advice_context(say.tool(), by.broker(), name)),
           waiting(name, with_delay_rungs(options.retries.delays.times), say, failed,
                   safe_policy(name, context.vhost)),
-          copies(by, {name, failed, !options.shared.must_exist}, say,
-                 {std::move(on_refused),
-                  [this](auto time) { waiting.on_missing(time, rungs::clock::now()); }}),
+          copies(
+              by, {name, failed, !options.shared.must_exist}, say,
+              {std::move(on_refused),
+               [this](const std::string& rung, std::chrono::milliseconds at_least) {
+                   waiting.on_retry(rung, rungs::clock::now(), at_least);
+               },
+               [this](const std::string& rung) { waiting.on_missing(rung, rungs::clock::now()); }}),
           leases(by, ids, name, options.lease_time, say) {}
 
     std::string name;

@@ -1,0 +1,93 @@
+#include <broker/high_priority_rungs.hpp>
+
+#include <broker/queues.hpp>
+#include <cli/shell_word.hpp>
+#include <cli/usage_error.hpp>
+
+#include <fmt/format.h>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// True if the broker's answer would be the same the next time.
+bool is_lasting(const error& refusal) {
+    return refusal.code() == reply_code::access_refused ||
+           refusal.code() == reply_code::precondition_failed ||
+           (refusal.code() == reply_code::not_found && !is_away(refusal));
+}
+
+/// True if the queue is there as planned, or if an administrator has declared it for a user who may
+/// not.
+template <class Connection>
+asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool may_create) {
+    try {
+        if (may_create) {
+            const std::string difference = co_await declare(on, plan);
+            co_return difference.empty();
+        }
+    } catch (const error& refusal) {
+        if (!is_lasting(refusal))
+            throw;
+    }
+    try {
+        const spec::queue::declare question{.queue = plan.name(), .passive = true};
+        co_await on.request(question);
+    } catch (const error& refusal) {
+        if (!is_lasting(refusal))
+            throw;
+        co_return false;
+    }
+    co_return true;
+}
+
+} // namespace
+
+template <class Connection>
+asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_version version,
+                                                   std::chrono::milliseconds time) {
+    if (!needs_high_priority_rungs(version))
+        co_return false;
+    std::string remedy =
+        fmt::format("to see what is missing: taskwire-worker topology --priorities {}",
+                    shell_operands({queue_}));
+    try {
+        const planned_queue plan = plan_rung(queue_, time, rung_priority::high);
+        const bool is_usable = co_await find_or_declare(on, plan, may_create_);
+        if (is_usable)
+            co_return true;
+    } catch (const usage_error& name_too_long) {
+        remedy = name_too_long.what();
+    }
+    say_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
+                             "'{}', where they can delay other tasks; {}",
+                             rung_of(queue_, time, rung_priority::high), rung_of(queue_, time),
+                             remedy));
+    co_return false;
+}
+
+asio::awaitable<void> high_priority_rungs::prepare(client on, std::chrono::milliseconds time) {
+    if (is_prepared(time))
+        co_return;
+    const table server = co_await on.server_properties();
+    const bool is_usable = co_await provide(on, version_of(server), time);
+    usable_[time] = is_usable;
+}
+
+asio::awaitable<void> high_priority_rungs::prepare(carrier& by, std::chrono::milliseconds time) {
+    if (is_prepared(time))
+        co_return;
+    const broker_version version = co_await by.version();
+    const bool is_usable = co_await provide(by, version, time);
+    usable_[time] = is_usable;
+}
+
+rung_priority high_priority_rungs::choose(std::chrono::milliseconds time,
+                                          std::optional<std::uint8_t> priority) const {
+    if (!is_high_priority(priority))
+        return rung_priority::normal;
+    const auto found = usable_.find(time);
+    return found != usable_.end() && found->second ? rung_priority::high : rung_priority::normal;
+}
+
+} // namespace taskwire::tools
