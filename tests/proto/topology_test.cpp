@@ -57,6 +57,16 @@ struct diary {
 
 } // namespace
 
+TEST_CASE("only a recorded queue is known to be no stream") {
+    diary with;
+    const table stream{{"x-queue-type", "stream"}};
+    with.note(q::declare{.queue = "events", .arguments = stream});
+    with.note(q::declare{.queue = "jobs"});
+    CHECK(with.record.is_declared_as_non_stream("jobs"));
+    CHECK(!with.record.is_declared_as_non_stream("events"));
+    CHECK(!with.record.is_declared_as_non_stream("unknown"));
+}
+
 TEST_CASE("what was declared and bound is replayed in order, with all its arguments") {
     diary d;
     const table limit{{"x-max-length", std::int32_t{5}}};

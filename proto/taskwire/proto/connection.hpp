@@ -153,6 +153,11 @@ class connection {
     bool has_closing_channel() const;
     std::size_t unconfirmed_count(channel_id where) const;
     std::size_t unacknowledged_count(channel_id where) const;
+    /// Can that delivery still be settled?
+    bool is_unacknowledged(channel_id where, std::uint64_t delivery_tag) const {
+        const auto* found = find_usable(where);
+        return found != nullptr && found->unacknowledged.is_outstanding(delivery_tag);
+    }
 
   private:
     friend lent_body;

@@ -180,6 +180,15 @@ void topology::consumer_ended(std::string_view queue) {
         forget_if_empty(key);
 }
 
+bool topology::is_declared_as_non_stream(std::string_view queue) const {
+    const auto found = nodes_.find(key_of(kind::queue, queue));
+    if (found == nodes_.end() || found->second.declared == 0)
+        return false;
+    const auto method = decoded<q::declare>(entries_.at(found->second.declared).arguments);
+    const auto type = method.arguments.find("x-queue-type");
+    return !type || type->as_string() != "stream";
+}
+
 std::string_view topology::last_declared_queue(channel_id where) const {
     const auto found = last_.find(where.epoch);
     return found == last_.end() ? std::string_view{} : found->second;

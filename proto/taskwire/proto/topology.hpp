@@ -99,6 +99,8 @@ class topology {
     /// The name of the server-named queue that was called `first` at first; any other name as it
     /// is.
     std::string present_name(std::string_view first) const;
+    /// Is that queue recorded, and with no x-queue-type or another one than "stream"?
+    bool is_declared_as_non_stream(std::string_view queue) const;
 
   private:
     using place = std::uint64_t; ///< ascends in the order of recording; 0: none
