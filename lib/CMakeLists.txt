@@ -26,8 +26,10 @@ add_library(taskwire_client STATIC
     taskwire/detail/consumer_core.cpp
     taskwire/detail/consumer_life.cpp
     taskwire/detail/handler_pool.cpp
+    taskwire/detail/handler_pool_settling.cpp
     taskwire/detail/publisher_core.cpp
     taskwire/detail/records.cpp
+    taskwire/detail/remote_call.cpp
     taskwire/detail/rpc_core.cpp
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp

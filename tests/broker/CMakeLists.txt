@@ -18,6 +18,7 @@ if(TARGET taskwire_client)
         consume_test.cpp
         dial_test.cpp
         fault_test.cpp
+        handler_failure_test.cpp
         handler_test.cpp
         hooks_test.cpp
         late_ack_test.cpp

@@ -28,7 +28,9 @@ class any_handler {
   public:
     template <class Handler>
     any_handler(Handler handler, const strand& home)
-        : call_(&call<Handler>), replies_(!std::is_void_v<value_of<Handler>>) {
+        : call_(&call<Handler>),
+          replies_(!std::is_void_v<value_of<Handler>>),
+          is_coroutine_(returns_awaitable<Handler>) {
         if constexpr (!unbound<Handler>)
             if (!is_at_home(handler, home))
                 executor_ = asio::get_associated_executor(handler, home);
@@ -39,6 +41,9 @@ class any_handler {
         return call_(target_.get(), task, answer);
     }
     bool replies() const { return replies_; }
+    bool is_coroutine() const { return is_coroutine_; }
+    /// Keeps the user's object alive.
+    std::shared_ptr<void> target() const { return target_; }
     /// Where it must run; empty: on the strand.
     const asio::any_io_executor& executor() const { return executor_; }
 
@@ -47,6 +52,8 @@ class any_handler {
     using result_of = std::invoke_result_t<Handler&, const delivery&>;
     template <class Handler>
     using value_of = typename awaited<result_of<Handler>>::type;
+    template <class Handler>
+    static constexpr bool returns_awaitable = !std::same_as<value_of<Handler>, result_of<Handler>>;
 
     template <class Handler>
     static asio::awaitable<void> call(void* target, const delivery& task,
@@ -54,11 +61,10 @@ class any_handler {
         using value = value_of<Handler>;
         static_assert(std::is_void_v<value> || std::constructible_from<response, value>,
                       "a handler returns nothing, a std::string or a taskwire::response");
-        constexpr bool is_coroutine = !std::same_as<value, result_of<Handler>>;
         auto& handler = *static_cast<Handler*>(target);
-        if constexpr (is_coroutine && std::is_void_v<value>) {
+        if constexpr (returns_awaitable<Handler> && std::is_void_v<value>) {
             co_await handler(task);
-        } else if constexpr (is_coroutine) {
+        } else if constexpr (returns_awaitable<Handler>) {
             auto result = co_await handler(task);
             answer = response{std::move(result)};
         } else if constexpr (std::is_void_v<value>) {
@@ -73,6 +79,7 @@ class any_handler {
     asio::awaitable<void> (*call_)(void*, const delivery&, response&);
     asio::any_io_executor executor_;
     bool replies_;
+    bool is_coroutine_;
 };
 
 } // namespace taskwire::detail

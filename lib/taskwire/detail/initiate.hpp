@@ -230,12 +230,23 @@ struct completing_with {
 template <class Poster>
 struct as_it_is : Poster {};
 
+/// A `start` with a member `for_slot` learns the handler's cancellation slot, which identifies the
+/// coroutine that awaits the operation.
+template <class Start, class Handler>
+decltype(auto) for_handler(Start&& start, [[maybe_unused]] const Handler& handler) {
+    if constexpr (requires { start.for_slot(asio::get_associated_cancellation_slot(handler)); })
+        return start.for_slot(asio::get_associated_cancellation_slot(handler));
+    else
+        return std::forward<Start>(start);
+}
+
 template <class Error, class... Results, class Core, class Token, class Start>
 auto initiate_with(const std::shared_ptr<Core>& core, Token&& token, Start& start) {
     return asio::async_initiate<Token, void(Error, Results...)>(
         [](auto handler, const std::shared_ptr<Core>& self, auto&& run) {
+            auto&& bound = for_handler(std::forward<decltype(run)>(run), handler);
             launch<callback<const failure&, Results&&...>, completing_with<Error>::template first>(
-                std::move(handler), self, std::forward<decltype(run)>(run));
+                std::move(handler), self, std::forward<decltype(bound)>(bound));
         },
         token, core, std::move(start));
 }
