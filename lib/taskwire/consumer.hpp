@@ -53,14 +53,14 @@ class consumer : public detail::settling<consumer> {
     /// cancel this operation is to drain.
     template <std::invocable<const delivery&> Handler, class Token = asio::use_awaitable_t<>>
     auto run(Handler&& handler, const run_options& options = {}, Token&& token = {}) const;
-    /// Ends `run`: takes no more deliveries, has those that have come handled, and closes.
-    /// Completes with (error): errc::drain_timed_out after `drain_timeout`. Without a `run` it is
-    /// `close`.
+    /// Ends `run`: takes no more deliveries, finishes those that `run_options::on_drain` names, and
+    /// closes. Completes with (error): errc::drain_timed_out after `drain_timeout`. Without a `run`
+    /// it is `close`. For a handler of that `run` which waits for it, with `co_await` or a future,
+    /// it completes as soon as the drain has started.
     template <class Token = asio::use_awaitable_t<>>
     auto drain(Token&& token = {}) const {
         return detail::initiate<>(handle_.core(), std::forward<Token>(token),
-                                  [](detail::consumer_core& self, detail::operation_id operation,
-                                     auto done) { self.drain(operation, std::move(done)); });
+                                  detail::drain_request::with<std::remove_cvref_t<Token>>());
     }
 
     /// Like `ack`, but also settles all deliveries of the same channel that came before it.
@@ -98,8 +98,9 @@ class consumer : public detail::settling<consumer> {
             });
     }
 
-    /// basic.cancel: ends deliveries; those that have come can still be taken and settled.
-    /// Completes with (error).
+    /// basic.cancel: ends deliveries; those that have come can be taken and settled for as long as
+    /// the channel is open.
+    /// Completes with (error). The consumer ends even if the caller stops waiting.
     asio::awaitable<void> cancel() const;
     template <class Token = asio::use_awaitable_t<>>
     auto cancel(Token&& token) const;

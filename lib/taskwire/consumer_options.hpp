@@ -41,8 +41,8 @@ struct consumer_options {
     std::string_view consumer_tag{};
     /// x-priority, x-stream-offset, x-consumer-timeout, … After a loss a client's consumer of a
     /// stream goes on behind the last offset up to which it has settled all. If nothing has come
-    /// yet and x-stream-offset is "next", it goes on from the second in which it began, by this
-    /// machine's clock.
+    /// yet and x-stream-offset is "next" or absent, it goes on from the second in which it began,
+    /// by this machine's clock.
     table_view arguments{};
     /// Deliveries that wait for `next()`, and their bytes; for more see `on_overflow`. One delivery
     /// may always wait, whatever its size.

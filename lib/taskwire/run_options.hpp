@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -12,12 +13,21 @@ namespace taskwire {
 
 /// What becomes of a delivery whose handler has thrown.
 enum class on_throw {
-    /// It goes back after `requeue_pause`. That counts against a quorum queue's delivery limit.
+    /// It goes back after `requeue_pause`. That counts against a quorum queue's delivery limit. If
+    /// it fails again it is deferred, so that the messages behind it are handled.
     requeue,
     /// It goes to the queue's dead-letter exchange; without one it is dropped. If the handler
     /// replies, the caller gets errc::call_failed with the exception's text.
     reject,
     dead_letter = reject, ///< AMQP has one method for both
+};
+
+/// Which deliveries a drain still handles.
+enum class on_drain {
+    finish_received, ///< all that the broker has sent
+    /// Those whose handler has started; the others go back at once. With `no_ack` they cannot, and
+    /// are handled.
+    finish_started,
 };
 
 /// The options of `consumer::run`.
@@ -27,10 +37,14 @@ struct run_options {
     std::uint16_t concurrency = 1;
     taskwire::on_throw on_throw = taskwire::on_throw::requeue;
     /// Keeps a delivery that always fails from going round at full speed. It takes a handler's
-    /// place meanwhile.
+    /// place meanwhile, unless it is deferred.
     std::chrono::milliseconds requeue_pause{1'000};
     /// So long after `drain` the channel closes, and all that is unfinished is delivered again.
     std::chrono::milliseconds drain_timeout{30'000};
+    taskwire::on_drain on_drain = taskwire::on_drain::finish_received;
+    /// Deliveries that may be deferred at a time. With 0 a failing message keeps its place in the
+    /// order, and blocks those behind it.
+    std::size_t deferred_count_max = 1'000;
 };
 
 /// What a handler returns to answer a request. A string will do for a body alone.

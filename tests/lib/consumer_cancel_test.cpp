@@ -1,5 +1,7 @@
 #include <doctest/doctest.h>
 
+#include <asio/bind_cancellation_slot.hpp>
+
 #include "consuming.hpp"
 
 /// Consumers that the broker cancels.
@@ -58,6 +60,59 @@ TEST_SUITE("consumer") {
         with.expect_nothing_else(); // and nothing holds the consumer but its handle
         with.from = {};
         with.far.expect<ch::close>();
+    }
+
+    TEST_CASE("a cancel that nobody waits for any more still ends the consumer") {
+        asio::cancellation_signal give_up;
+        std::promise<std::error_code> result;
+        consuming with;
+        auto next = with.from.next(use_future);
+        with.from.cancel(asio::bind_cancellation_slot(
+            give_up.slot(), [&](std::error_code what) { result.set_value(what); }));
+        with.far.expect<b::cancel>();
+        asio::post(with.from.get_executor(),
+                   [&] { give_up.emit(asio::cancellation_type::terminal); });
+        CHECK(take(result.get_future()) == asio::error::operation_aborted);
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        CHECK(failure_of(std::move(next)).code() == errc::cancelled);
+    }
+
+    TEST_CASE("cancelled, then its channel closes: what has come is not handed out") {
+        consuming with;
+        with.deliver(1, "x");
+        auto stopping = with.from.cancel(use_future);
+        with.far.expect<b::cancel>();
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        take(std::move(stopping));
+        with.far.send(1, ch::close{406, "PRECONDITION_FAILED - timed out", 0, 0});
+        with.far.expect<ch::close_ok>();
+        CHECK(failure_of(with.from.next(use_future)).code() == errc::cancelled);
+    }
+
+    TEST_CASE("the broker ends a resumed consumer: what came before the pause can be taken") {
+        consuming with;
+        with.deliver(1, "before");
+        auto pausing = with.from.pause(use_future);
+        with.far.expect<b::cancel>();
+        with.far.send(1, b::cancel_ok{"ctag-1"});
+        take(std::move(pausing));
+        with.from.resume(use_future);
+        with.far.expect<b::consume>();
+        with.far.send(1, b::consume_ok{"ctag-2"});
+        with.deliver(2, "after", "ctag-2");
+        with.cancel("ctag-2", {2});
+        CHECK(take(with.from.next(use_future)).body() == "before");
+        CHECK(failure_of(with.from.next(use_future)).code() == errc::consumer_cancelled);
+    }
+
+    TEST_CASE("a message of a stream that crosses with the cancel is not requeued") {
+        consuming with;
+        const table headers{{"x-stream-offset", std::int64_t{5}}};
+        with.far.send_message(1, b::deliver{"cancelled", 1, false, "", "jobs"},
+                              {.headers = headers}, "x");
+        with.deliver(2, "behind it");
+        take(with.from.next(use_future));
+        with.expect_nothing_else();
     }
 
     TEST_CASE("the broker ends a consumer without acknowledgements: what came can be taken") {

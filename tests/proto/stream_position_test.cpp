@@ -68,6 +68,41 @@ TEST_CASE("at the end of a stream to which nothing has come, the time of the fir
     CHECK(place.begin(wanted, timestamp{3'000}, false) == expected);
 }
 
+TEST_CASE("without an offset a consumer begins at the end, if the queue is a stream") {
+    const table from_start{{"x-stream-offset", start}};
+    const proto::close_reason refusal{reply_code::precondition_failed,
+                                      "PRECONDITION_FAILED - invalid arg 'x-stream-offset'", true,
+                                      spec::basic::consume::id};
+    stream_position place;
+    CHECK(place.begin({}, start, true).empty());
+    const auto again = [&](bool may_retry) { return place.begin({}, timestamp{2'000}, may_retry); };
+    CHECK(place.is_in_doubt({}));
+    SUBCASE("a guess") {
+        CHECK(again(false).empty());
+        CHECK(again(true) == from_start);
+        CHECK(place.refused(refusal));
+        CHECK(again(true).empty());
+    }
+    SUBCASE("the broker accepts a probe") {
+        place.probed({});
+        CHECK(again(false) == from_start);
+    }
+    SUBCASE("it refuses the probe") {
+        place.probed(refusal);
+        CHECK(again(true).empty());
+    }
+    SUBCASE("the probe fails for another reason") {
+        place.probed({errc::channels_exhausted, {}, false, {}});
+        CHECK(place.is_in_doubt({}));
+    }
+    SUBCASE("it is assumed to be none, until a delivery has an offset") {
+        place.assume_no_stream();
+        CHECK(again(true).empty());
+        place.delivered(1, 7);
+        CHECK(offset_of(place) == 7);
+    }
+}
+
 TEST_CASE("an offset that was not asked for is named only when a refusal can be outlived") {
     const proto::close_reason refusal{
         reply_code::precondition_failed,

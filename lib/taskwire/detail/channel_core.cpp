@@ -87,14 +87,17 @@ void channel_core::detach(std::string_view consumer_tag) {
         consumers_.erase(found);
 }
 
-/// Requeues a delivery without a consumer: if dropped, it would stay unacknowledged for ever.
+/// Requeues a delivery without a consumer: if dropped, it would stay unacknowledged for ever. One
+/// with an offset waits for the channel to close: RabbitMQ 3.10 closes the connection if a message
+/// of a stream is requeued.
 void channel_core::on_delivery(const proto::event::delivery& delivery) {
     if (const auto found = proto::find_consumer(consumers_, delivery.method.consumer_tag);
         found != consumers_.end()) {
         found->second->on_delivery(delivery);
         return;
     }
-    session_->hand_back(id_, delivery.method.delivery_tag);
+    if (!delivery.message->properties.headers.value_or(table_view{}).find("x-stream-offset"))
+        session_->hand_back(id_, delivery.method.delivery_tag);
 }
 
 void channel_core::on_returned(const proto::event::returned& returned) {
@@ -143,6 +146,26 @@ void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {
     if (const auto by_tag = std::exchange(consumers_, {}); !by_tag.empty())
         by_tag.begin()->second->on_closed();
     close_waiters_.complete_all({});
+}
+
+void try_on_side_channel(session& on, callback<channel_core&> prepare, proto::encoded_method last,
+                         operation_id operation, close_callback done) {
+    if (on.has_ended())
+        return done({errc::connection_closed});
+    on.open_channel(
+        operation,
+        [prepare = std::move(prepare), last = std::move(last), operation, done = std::move(done)](
+            const failure& what, const std::shared_ptr<channel_core>& side) mutable {
+            if (what)
+                return done(what);
+            prepare(*side);
+            side->request(std::move(last), operation,
+                          [side, done = std::move(done)](const failure& outcome,
+                                                         const proto::event::reply*) mutable {
+                              side->release();
+                              done(outcome);
+                          });
+        });
 }
 
 } // namespace taskwire::detail

@@ -79,4 +79,10 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     bool flow_active_ = true;
 };
 
+/// Tries something that the broker may refuse, without risk to another channel: opens a channel,
+/// lets `prepare` queue commands on it, sends `last` and closes it. Calls back with the outcome of
+/// `last`, which also fails if the broker has refused an earlier command.
+void try_on_side_channel(session& on, callback<channel_core&> prepare, proto::encoded_method last,
+                         operation_id operation, close_callback done);
+
 } // namespace taskwire::detail

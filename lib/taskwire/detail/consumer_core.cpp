@@ -63,6 +63,16 @@ delivery consumer_core::take() {
     return first;
 }
 
+bool consumer_core::is_stale(delivery_id which) const {
+    return !what_.options.no_ack &&
+           !channel_->owner().machine().is_unacknowledged(which.channel, which.delivery_tag);
+}
+
+/// A stream never sets `redelivered`.
+bool consumer_core::may_be_from_stream(const delivery& message) const {
+    return position_.is_possible() && !what_.options.no_ack && !message.redelivered();
+}
+
 template <class Method>
 settle_result consumer_core::settle(proto::channel_id where, const Method& method) {
     if (!channel_)
@@ -91,11 +101,13 @@ void consumer_core::close(operation_id operation, close_callback done) {
     // It ends with its channel, even if it has not begun there.
     on->attach(consumer_tag_, shared_from_this());
     on->close(operation, std::move(done));
+    drop_stale_deliveries();
 }
 
-void consumer_core::drain(operation_id operation, close_callback done) {
+void consumer_core::drain(const drain_request& request, operation_id operation,
+                          close_callback done) {
     if (const auto pool = pool_.lock())
-        pool->drain(operation, std::move(done));
+        pool->drain(request, operation, std::move(done));
     else
         close(operation, std::move(done));
 }
@@ -112,7 +124,8 @@ void consumer_core::release(std::shared_ptr<void> held) {
 void consumer_core::cancel(operation_id operation) {
     if (const auto pool = pool_.lock(); pool && pool->cancel(operation))
         return;
-    if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) && channel_)
+    if (!waiters_.cancel(operation) && !aim_waiters_.cancel(operation) &&
+        !stop_waiters_.cancel(operation) && channel_)
         channel_->cancel(operation);
 }
 
@@ -120,6 +133,7 @@ void consumer_core::abandon() {
     keeper_ = {};
     waiters_.abandon();
     aim_waiters_.abandon();
+    stop_waiters_.abandon();
     if (const auto calls = std::exchange(calls_, nullptr))
         calls->abandon();
 }
@@ -174,13 +188,23 @@ void consumer_core::overflow(std::string_view limit) {
     channel_->owner().close_channel(channel_->id());
 }
 
-/// Drops waiting deliveries, which the broker delivers again.
+/// Drops the waiting deliveries that the broker has taken back.
 void consumer_core::drop_stale_deliveries() {
-    if (what_.options.no_ack)
-        return;
-    ready_.clear();
-    ready_bytes_ = 0;
-    let_input_go();
+    for (auto left = ready_.size(); left > 0; --left) {
+        auto first = ready_.pop_front();
+        if (is_stale(first))
+            ready_bytes_ -= first.size();
+        else
+            ready_.push_back(std::move(first));
+    }
+    if (holds_input_up_)
+        pace();
+    notify_pool();
+}
+
+void consumer_core::notify_pool() const {
+    if (const auto pool = pool_.lock())
+        pool->on_consumer_interrupted();
 }
 
 void consumer_core::end(failure why) {
@@ -193,6 +217,7 @@ void consumer_core::end(failure why) {
     why_ended_.set(ended_);
     if (const auto calls = std::exchange(calls_, nullptr))
         calls->end(ended_);
+    notify_pool();
 }
 
 asio::awaitable<delivery> wait_next(std::shared_ptr<consumer_core> core) {

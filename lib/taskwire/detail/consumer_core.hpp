@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <thread>
 
 #include <asio/steady_timer.hpp>
 
@@ -22,6 +23,7 @@
 namespace taskwire::detail {
 
 class handler_pool;
+struct drain_request;
 
 /// The queue and the options of a consumer, with their bytes.
 struct consumer_request {
@@ -75,12 +77,15 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
             on_begun;                     ///< the first basic.consume goes out
         std::function<void()> on_unbound; ///< it needs another channel of the same connection
         std::function<void()> on_ended;
+        std::function<bool(std::string_view queue)> is_declared_as_non_stream;
         std::chrono::milliseconds retry_refused_for{0};
     };
     void keep(keeper by) {
         keeper_ = std::move(by);
         life_ = proto::subscription{rules()};
+        belongs_to_client_ = true;
     }
+    bool belongs_to_client() const { return belongs_to_client_; }
     /// Waits for its queue after a refusal that may pass, and asks for another channel later. False
     /// when the refusal is final, or has lasted for too long.
     bool outlasts(const close_reason& refusal);
@@ -97,6 +102,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void next(operation_id operation, delivery_callback done);
     /// Calls back without a delivery when none has come within `longest`.
     void next_within(duration longest, operation_id operation, optional_delivery_callback done);
+    /// Has the broker taken that delivery back?
+    bool is_stale(delivery_id which) const;
+    /// False if the delivery certainly comes from no stream.
+    bool may_be_from_stream(const delivery& message) const;
+    bool is_certainly_stream() const { return position_.is_certain(what_.arguments); }
+    /// Asks the broker whether the queue is a stream. Calls back with or without an answer.
+    void probe_queue_type(operation_id operation, close_callback done);
     /// Method: ack, nack or reject.
     template <class Method>
     settle_result settle(proto::channel_id where, const Method& method);
@@ -106,11 +118,13 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     /// Pauses or resumes.
     void aim_for(proto::subscription::aim next, operation_id operation, close_callback done);
     void set_prefetch(std::uint16_t count, operation_id operation, close_callback done);
+    /// Subscribes again, so that the deliveries in hand do not count against the prefetch.
+    void renew_prefetch();
     /// Does the broker send so many deliveries without an acknowledgement?
     bool prefetches(std::uint16_t count) const;
     /// May a second basic.consume precede the basic.cancel of the first?
     bool may_overlap() const;
-    void drain(operation_id operation, close_callback done);
+    void drain(const drain_request& request, operation_id operation, close_callback done);
     /// Closes the channel.
     void close(operation_id operation, close_callback done);
     /// The last handle is gone.
@@ -133,6 +147,9 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void consume(operation_id operation, close_callback done);
     void follow_aim();
     void replace();
+    void resume();
+    void end_on_open_channel(errc why);
+    void notify_pool() const;
     bool outlives(proto::interruption why);
     void go_on_after(std::chrono::milliseconds pause, bool needs_channel);
     std::string fresh_tag();
@@ -153,16 +170,46 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
     std::uint16_t prefetch_sent_ = 0; ///< on this channel
     bool has_begun_ = false;
+    bool belongs_to_client_ = false;
+    bool is_renewal_due_ = false;
+    bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume
     proto::stream_position position_;
     proto::ring<delivery> ready_;
     std::size_t ready_bytes_ = 0;
     bool holds_input_up_ = false; ///< of its connection, until enough was taken
     waiters<delivery> waiters_;
     waiters<> aim_waiters_; ///< of pause, resume and set_prefetch
-    failure ended_;         ///< what `next` reports when nothing is left
+    waiters<> stop_waiters_;
+    failure ended_; ///< what `next` reports when nothing is left
     final_reason why_ended_;
     std::shared_ptr<rpc_core> calls_;
     std::weak_ptr<handler_pool> pool_;
+};
+
+template <class Token>
+inline constexpr bool is_future = false;
+template <class Allocator>
+inline constexpr bool is_future<asio::use_future_t<Allocator>> = true;
+template <class Token>
+inline constexpr bool is_future<with_reason_t<Token>> = is_future<Token>;
+
+/// Starts `consumer::drain`, and identifies who waits for it: a handler must not wait for itself.
+struct drain_request {
+    template <class Token>
+    static drain_request with() {
+        return {.thread = is_future<Token> ? std::this_thread::get_id() : std::thread::id{}};
+    }
+    drain_request for_slot(asio::cancellation_slot slot) const { return {slot, thread}; }
+    void operator()(consumer_core& self, operation_id operation, close_callback done) const {
+        self.drain(*this, operation, std::move(done));
+    }
+
+    bool is_awaited_by(asio::cancellation_slot slot) const {
+        return coroutine.is_connected() && coroutine == slot;
+    }
+
+    asio::cancellation_slot coroutine{}; ///< of the coroutine that awaits it; only compared
+    std::thread::id thread{};            ///< that has got its future
 };
 
 /// The next delivery; does not suspend when it has come already.

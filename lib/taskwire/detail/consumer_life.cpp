@@ -58,8 +58,14 @@ void consumer_core::consume(operation_id operation, close_callback done) {
                           0, [](const failure&, const proto::event::reply*) {});
     }
     const auto tag = fresh_tag();
-    const bool gets_channels = static_cast<bool>(keeper_.on_unbound);
-    const auto arguments = position_.begin(what_.arguments, present_time(), gets_channels);
+    is_renewal_due_ = was_paused_ = false;
+    // A stream needs acknowledgements and a prefetch.
+    if (what_.options.no_ack || prefetch_sent_ == 0 ||
+        (keeper_.is_declared_as_non_stream && keeper_.is_declared_as_non_stream(what_.queue)))
+        position_.assume_no_stream();
+    // A consumer that overlaps with the last one leaves no gap, and needs no offset.
+    const bool may_guess = keeper_.on_unbound && replaced_tag_.empty();
+    const auto arguments = position_.begin(what_.arguments, present_time(), may_guess);
     const spec::basic::consume consume{.queue = what_.queue,
                                        .consumer_tag = tag,
                                        .no_local = what_.options.no_local,
@@ -103,24 +109,29 @@ void consumer_core::stop(operation_id operation, close_callback done) {
         return done({});
     life_.want(aim::end);
     if (life_.is_at_rest() || life_.is(state::starting)) {
-        if (channel_) {
-            channel_->detach(consumer_tag_);
-            channel_->detach(replaced_tag_);
-        }
-        end({errc::cancelled});
+        end_on_open_channel(errc::cancelled);
         return done({});
     }
     life_.become(state::cancelling);
+    stop_waiters_.add(operation, std::move(done)); // the request goes on without its waiters
     const spec::basic::cancel cancel{.consumer_tag = consumer_tag_};
-    channel_->request(proto::encode_method(cancel), operation,
-                      [self = shared_from_this(), on = channel_, done = std::move(done)](
-                          const failure& what, const proto::event::reply*) mutable {
-                          if (what)
-                              return done(what);
-                          on->detach(self->consumer_tag_);
-                          self->end({errc::cancelled});
-                          done({});
+    channel_->request(proto::encode_method(cancel), 0,
+                      [self = shared_from_this()](const failure& what, const proto::event::reply*) {
+                          if (!what)
+                              self->end_on_open_channel(errc::cancelled);
+                          self->stop_waiters_.complete_all(what);
                       });
+}
+
+/// The consumer stays attached without a tag: it gets no more deliveries, but those that it has
+/// become stale when the channel closes.
+void consumer_core::end_on_open_channel(errc why) {
+    if (channel_ && !channel_->reason()) {
+        channel_->detach(consumer_tag_);
+        channel_->detach(replaced_tag_);
+        channel_->attach(std::string{}, shared_from_this());
+    }
+    end({why});
 }
 
 void consumer_core::aim_for(aim next, operation_id operation, close_callback done) {
@@ -135,6 +146,11 @@ void consumer_core::set_prefetch(std::uint16_t count, operation_id operation, cl
     if (!what_.options.no_ack) // else the broker ignores it
         what_.options.prefetch_count = count;
     aim_for(life_.wants(aim::rest) ? aim::rest : aim::consume, operation, std::move(done));
+}
+
+void consumer_core::renew_prefetch() {
+    is_renewal_due_ = true;
+    follow_aim();
 }
 
 bool consumer_core::prefetches(std::uint16_t count) const {
@@ -162,6 +178,34 @@ void consumer_core::replace() {
                       });
 }
 
+/// A consumer of a stream has to name its position after a pause; any other must not.
+void consumer_core::resume() {
+    if (!std::exchange(was_paused_, false) || !position_.is_in_doubt(what_.arguments))
+        return consume(0, [](const failure&) {});
+    life_.become(state::starting);
+    probe_queue_type(0, [self = shared_from_this(), on = channel_](const failure&) {
+        if (on->reason())
+            return;
+        self->life_.become(state::idle);
+        self->follow_aim();
+    });
+}
+
+void consumer_core::probe_queue_type(operation_id operation, close_callback done) {
+    const auto set_prefetch = [](channel_core& side) {
+        side.request(proto::encode_method(spec::basic::qos{.prefetch_count = 1}), 0,
+                     [](const failure&, const proto::event::reply*) {});
+    };
+    const auto arguments = proto::stream_position::probe();
+    const spec::basic::consume probe{.queue = what_.queue, .arguments = arguments};
+    try_on_side_channel(
+        channel_->owner(), set_prefetch, proto::encode_method(probe), operation,
+        [self = shared_from_this(), done = std::move(done)](const failure& outcome) mutable {
+            self->position_.probed(outcome ? reason_of(outcome) : close_reason{});
+            done({});
+        });
+}
+
 /// A refusal closes the channel. At rest the consumer stays attached to that, to end with it.
 void consumer_core::follow_aim() {
     using step = proto::subscription::step;
@@ -170,13 +214,13 @@ void consumer_core::follow_aim() {
     if (!replaced_tag_.empty())
         return;
     const bool is_outdated = life_.is(state::consuming) && life_.wants(aim::consume) &&
-                             prefetch_sent_ != what_.options.prefetch_count;
+                             (is_renewal_due_ || prefetch_sent_ != what_.options.prefetch_count);
     if (is_outdated && may_overlap())
         return replace();
     if (life_.is_as_wanted() && !is_outdated)
         return aim_waiters_.complete_all({});
     if (life_.next() == step::consume && !channel_->reason())
-        return consume(0, [](const failure&) {});
+        return resume();
     if (life_.next() != step::cancel && !is_outdated)
         return;
     life_.become(state::cancelling);
@@ -186,18 +230,20 @@ void consumer_core::follow_aim() {
                           if (what || !self->life_.is(state::cancelling))
                               return;
                           self->life_.become(state::idle);
+                          self->was_paused_ = true;
                           self->follow_aim();
                       });
 }
 
 void consumer_core::on_cancelled_by_broker(std::string_view tag) {
+    drop_stale_deliveries();
     if (tag != consumer_tag_) // it is being replaced
         return;
     log(*queue_, log_level::warning, describe(failure{errc::consumer_cancelled}),
         "queue " + what_.queue);
-    drop_stale_deliveries();
     if (!outlives(proto::interruption::cancelled)) // ours and the broker's may have crossed
-        return end({life_.wants(aim::end) ? errc::cancelled : errc::consumer_cancelled});
+        return end_on_open_channel(life_.wants(aim::end) ? errc::cancelled
+                                                         : errc::consumer_cancelled);
     channel_->attach(consumer_tag_, shared_from_this()); // it still ends with its channel
 }
 
@@ -240,11 +286,17 @@ void consumer_core::on_closed() {
     let_input_go();
     drop_stale_deliveries();
     const close_reason& why = *channel_->reason();
+    if (ended_ && why.code) // it keeps its own reason
+        return;
     const bool is_restored = keeper_.on_ended && channel_->owner().has_ended();
     const bool is_late = keeper_.on_ended && rules().outlives_late &&
                          proto::interruption_of(why) == proto::interruption::late;
-    // After a wrong call or a wrong offset the consumer needs only another channel.
-    const bool was_wrong = keeper_.on_ended && !is_late && (calls_ || was_no_stream(why));
+    // After a wrong call, reply or offset the consumer needs only another channel. Without the
+    // permission to publish, every reply would be refused.
+    const bool is_reply_refused = is_run() && why.method == spec::basic::publish::id &&
+                                  why.code != reply_code::access_refused;
+    const bool was_wrong =
+        keeper_.on_ended && !is_late && (calls_ || is_reply_refused || was_no_stream(why));
     if (!is_restored && !is_late && !was_wrong) {
         if (!outlasts(why))
             end(channel_->closed_failure());

@@ -1,16 +1,14 @@
 #include <taskwire/detail/handler_pool.hpp>
 
+#include <algorithm>
+
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
-#include <asio/redirect_error.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
 
 namespace taskwire::detail {
 namespace {
-
-/// Of an exception's text in a reply, which must fit the smallest frame. Units: bytes.
-constexpr std::size_t error_text_max = 1'024;
 
 /// Was the consumer cancelled or closed on this side, or its connection?
 bool is_orderly(const failure& end, const channel_core& on) {
@@ -26,7 +24,8 @@ handler_pool::handler_pool(handle<consumer_core> from, any_handler handler,
     : from_(std::move(from)),
       handler_(std::move(handler)),
       options_(options),
-      drain_timer_(consumer().get_strand()) {}
+      drain_timer_(consumer().get_strand()),
+      deferred_timer_(consumer().get_strand()) {}
 
 /// Why it cannot start; nullptr if it can.
 const char* handler_pool::refusal() const {
@@ -52,7 +51,7 @@ void handler_pool::start(operation_id operation, close_callback done) {
         const strand& home = self->consumer().get_strand();
         const auto on_end = [self](const std::exception_ptr&) { self->on_loop_ended(); };
         while (self->places_.size() < self->options_.concurrency) {
-            auto& added = self->places_.emplace_back(home);
+            auto& added = self->places_.emplace_back(self->handler_, home);
             asio::co_spawn(asio::any_io_executor{home}, self->loop(added),
                            asio::bind_cancellation_slot(added.give_up.slot(), on_end));
         }
@@ -61,82 +60,87 @@ void handler_pool::start(operation_id operation, close_callback done) {
 
 /// Ends with the exception of `wait_next`.
 asio::awaitable<void> handler_pool::loop(place& mine) {
+    const auto cancellation = co_await asio::this_coro::cancellation_state;
+    mine.coroutine = cancellation.slot();
     while (!result_) {
-        const delivery task = co_await wait_next(from_.core());
+        delivery task = co_await wait_next(from_.core());
+        mine.task = task.id();
+        bool has_started = may_start(task);
+        response answer;
         std::exception_ptr thrown;
         try {
-            response answer;
-            auto handling = handler_(task, answer);
-            mine.is_handling = !handler_.executor();
-            if (mine.is_handling)
-                co_await std::move(handling);
-            else
-                co_await asio::co_spawn(handler_.executor(), std::move(handling),
-                                        asio::use_awaitable);
-            if (handler_.replies())
-                thrown = to_exception(reply(task, std::move(answer)));
+            mine.is_cancellable = !handler_.executor();
+            if (has_started && handler_.executor())
+                has_started = co_await mine.remote(task, answer);
+            else if (has_started)
+                co_await handler_(task, answer);
         } catch (...) {
             thrown = std::current_exception();
         }
-        mine.is_handling = false;
-        if (!thrown)
-            settle(task, spec::basic::ack{task.delivery_tag()});
-        else if (!result_)
-            co_await on_thrown(mine, task, what_of(thrown));
+        mine.is_cancellable = false;
+        if (thrown) {
+            if (!result_)
+                co_await on_thrown(mine, task, what_of(thrown));
+            continue;
+        }
+        mine.has_failed = false;
+        if (!has_started)
+            give_back(task);
+        else if (!handler_.replies())
+            acknowledge(task);
+        else if (answer.body.size() <= accepted_reply_size_)
+            reply(task, std::move(answer));
+        else
+            co_await reply_on_side_channel(mine, task, answer);
     }
 }
 
-asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
-    warn("a handler has failed: " + why);
-    const bool requeue = options_.on_throw == on_throw::requeue && !consumer().options().no_ack;
-    if (!requeue && handler_.replies()) {
-        response answer;
-        answer.headers.append(call_error_header, why.substr(0, error_text_max));
-        if (const auto fault = reply(task, std::move(answer)))
-            warn("the caller cannot be told: " + describe(fault));
-    }
-    if (requeue && !is_draining_) {
-        asio_error cut_short;
-        mine.pause.expires_at(deadline_after(options_.requeue_pause));
-        co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
-    }
-    settle(task, spec::basic::reject{task.delivery_tag(), requeue});
+bool handler_pool::may_start(delivery_id task) const {
+    return !result_ && !returns_unstarted() && !consumer().is_stale(task);
 }
 
-/// On the consumer's channel, so that the broker has the reply before the acknowledgement. Never
-/// mandatory: what that means for a direct reply differs from RabbitMQ 4.2 on.
-/// *Source*: RabbitMQ, release-notes/4.2.0.md.
-failure handler_pool::reply(const delivery& task, response answer) {
-    const auto asked = task.properties();
-    if (!asked.reply_to)
-        return {};
-    const spec::basic::publish method{.routing_key = *asked.reply_to};
-    spec::basic::properties properties{.correlation_id = asked.correlation_id};
-    if (!answer.content_type.empty())
-        properties.content_type = answer.content_type;
-    if (!answer.headers.empty())
-        properties.headers = answer.headers;
-    auto& on = *consumer().channel();
-    const auto fault = on.publish({method, properties}, offered_body{std::move(answer.body)});
-    const bool comes_again = on.reason() || fault.code == errc::channel_closed;
-    return comes_again ? failure{} : fault;
+bool handler_pool::returns_unstarted() const {
+    return is_draining_ && options_.on_drain == on_drain::finish_started &&
+           !consumer().options().no_ack;
 }
 
-template <class Method>
-void handler_pool::settle(const delivery& task, const Method& method) {
-    if (!consumer().options().no_ack &&
-        consumer().settle(task.channel(), method) == settle_result::stale)
-        warn("a handler has ended too late: its message is delivered again");
+/// After basic.cancel, so that they go to other consumers.
+void handler_pool::return_unstarted() {
+    while (returns_unstarted() && consumer().has_ready())
+        give_back(consumer().take());
+}
+
+/// Ends the waits that have become pointless.
+void handler_pool::wake_places() {
+    for (auto& each : places_) {
+        each.pause.cancel();
+        if (!may_start(each.task))
+            each.remote.withdraw();
+    }
+}
+
+void handler_pool::on_consumer_interrupted() {
+    if (const auto& why = consumer().channel()->reason())
+        note_closed(*why);
+    wake_places();
+    requeue_deferred(consumer().has_ended() ? never : now());
 }
 
 void handler_pool::warn(std::string_view what) const {
     log(consumer().queue(), log_level::warning, what, "queue " + consumer().queue_name());
 }
 
-void handler_pool::drain(operation_id operation, close_callback done) {
+void handler_pool::drain(const drain_request& request, operation_id operation,
+                         close_callback done) {
     if (result_)
         return done(result_);
-    drain_waiters_.add(operation, std::move(done));
+    const bool is_from_handler = std::ranges::any_of(places_, [&](const place& each) {
+        return request.is_awaited_by(each.coroutine) || each.remote.is_source_of(request);
+    });
+    if (is_from_handler)
+        done({});
+    else
+        drain_waiters_.add(operation, std::move(done));
     begin_drain();
 }
 
@@ -151,9 +155,12 @@ bool handler_pool::cancel(operation_id operation) {
 void handler_pool::begin_drain() {
     if (std::exchange(is_draining_, true) || loops_left_ == 0)
         return;
-    consumer().stop(0, [](const failure&) {});
-    for (auto& each : places_)
-        each.pause.cancel();
+    consumer().stop(0, [weak = weak_from_this()](const failure&) {
+        if (const auto self = weak.lock())
+            self->return_unstarted(); // those that were on their way
+    });
+    wake_places();
+    return_unstarted();
     drain_timer_.expires_at(deadline_after(options_.drain_timeout));
     drain_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
         if (!stopped && self->loops_left_ != 0)
@@ -167,11 +174,12 @@ void handler_pool::give_up(failure why) {
     consumer().end(result_);
     drain_waiters_.complete_all(result_);
     for (auto& each : places_)
-        if (each.is_handling)
+        if (each.is_cancellable)
             each.give_up.emit(asio::cancellation_type::terminal);
 }
 
-/// The broker's close-ok shows that it has read all acknowledgements.
+/// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
+/// lost channel is no error, here as at any other time.
 void handler_pool::on_loop_ended() {
     if (!consumer().has_ended()) // nothing else throws outside of a handler
         give_up({std::make_error_code(std::errc::not_enough_memory)});
@@ -180,7 +188,8 @@ void handler_pool::on_loop_ended() {
     drain_timer_.cancel();
     note_end(consumer().ended());
     consumer().close(0, [self = shared_from_this()](const failure&) {
-        self->note_end(self->consumer().channel()->closed_failure());
+        if (!self->consumer().belongs_to_client())
+            self->note_end(self->consumer().channel()->closed_failure());
         self->consumer().run_by({});
         self->done_(self->result_);
         self->drain_waiters_.complete_all(self->result_);

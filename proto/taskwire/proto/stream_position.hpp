@@ -22,7 +22,25 @@ class stream_position {
     /// False once it is known that the queue is no stream: then deliveries need not be told.
     bool is_possible() const { return is_possible_; }
     /// Do the deliveries so far, or the consumer's arguments, say that it is one?
-    bool is_likely(table_view wanted) const { return next_ || wanted.find(argument); }
+    bool is_likely(table_view wanted) const { return next_ || is_certain(wanted); }
+    /// Has the broker accepted an offset? It refuses one for queues of other types.
+    bool is_certain(table_view wanted) const { return is_confirmed_ || wanted.find(argument); }
+    /// Only the broker's answer to an offset can tell whether the queue is a stream.
+    bool is_in_doubt(table_view wanted) const {
+        return is_possible_ && !is_certain(wanted) && (next_ || !is_unlikely_);
+    }
+    /// The queue counts as no stream until a delivery has an offset.
+    void assume_no_stream() { is_unlikely_ = true; }
+
+    /// The arguments of a basic.consume that only a stream accepts.
+    static table probe() { return table{{argument, "next"}}; }
+    /// The outcome of that basic.consume: a reason without a code if the broker accepted it.
+    void probed(const close_reason& outcome) {
+        if (!outcome.code)
+            is_confirmed_ = true;
+        else if (refuses_offset(outcome))
+            forget();
+    }
 
     /// Tags ascend, and so do the offsets of a stream.
     void delivered(std::uint64_t tag, std::optional<std::uint64_t> offset) {
@@ -40,31 +58,31 @@ class stream_position {
     }
 
     /// Returns the arguments for the next basic.consume; `wanted` are the user's. What was not
-    /// settled comes again. If nothing has come yet, a consumer that began at the stream's end
-    /// begins at the time of then: it must not miss what was published while it was away.
+    /// settled comes again. If nothing has come yet, a consumer that began at the stream's end,
+    /// which is the default, resumes from the time of its first start, so that it misses nothing.
     /// `may_retry`: after a refusal the caller asks `refused`, and begins again.
     table begin(table wanted, timestamp now, bool may_retry) {
         if (!unsettled_.empty())
             next_ = unsettled_.front()->value;
         unsettled_.clear();
         const auto first = wanted.find(argument);
-        const bool is_at_end = first && first->as_string() == "next";
-        is_guess_ = next_ && !first && may_retry;
-        if (next_ && (first || may_retry))
+        const bool is_at_end = !first || first->as_string() == "next";
+        const bool has_position = next_ || (is_at_end && began_at_);
+        is_guess_ = has_position && may_retry && is_in_doubt(wanted);
+        const bool names_position = is_guess_ || is_certain(wanted);
+        if (names_position && next_)
             wanted.erase(argument).append(argument, static_cast<std::int64_t>(*next_));
-        else if (is_at_end && began_at_)
+        else if (names_position && is_at_end && began_at_)
             wanted.erase(argument).append(argument, *began_at_);
-        else if (is_at_end)
-            began_at_ = now;
+        began_at_ = began_at_.value_or(now);
         return wanted;
     }
 
-    /// Messages that were copied from a stream to a queue of another type have kept their offsets.
-    /// True when that has caused this refusal, which then does not come again.
-    /// *Source*: RabbitMQ 3.10 to 4.3, rabbit_amqqueue.erl, check_consume_arguments.
+    /// True when a guessed offset has caused this refusal, which then does not come again: the
+    /// queue is of another type. Messages that were copied there from a stream have kept their
+    /// offsets. *Source*: RabbitMQ 3.10 to 4.3, rabbit_amqqueue.erl, check_consume_arguments.
     bool refused(const close_reason& why) {
-        if (!is_guess_ || why.code != reply_code::precondition_failed ||
-            why.text.find("invalid arg 'x-stream-offset'") == std::string::npos)
+        if (!is_guess_ || !refuses_offset(why))
             return false;
         forget();
         return true;
@@ -73,8 +91,13 @@ class stream_position {
   private:
     static constexpr std::string_view argument = "x-stream-offset";
 
+    static bool refuses_offset(const close_reason& why) {
+        return why.code == reply_code::precondition_failed &&
+               why.text.find(argument) != std::string::npos;
+    }
+
     void forget() {
-        is_possible_ = is_guess_ = false;
+        is_possible_ = is_confirmed_ = is_guess_ = false;
         unsettled_.clear();
         next_.reset();
     }
@@ -83,7 +106,9 @@ class stream_position {
     std::optional<std::uint64_t> next_;
     std::optional<timestamp> began_at_;
     bool is_possible_ = true;
-    bool is_guess_ = false; ///< the last consumer named an offset without being asked to
+    bool is_unlikely_ = false;
+    bool is_confirmed_ = false; ///< by a probe
+    bool is_guess_ = false;     ///< the last consumer named an offset without being asked to
 };
 
 } // namespace taskwire::proto

@@ -1,0 +1,243 @@
+// The part of handler_pool that replies to deliveries and settles them. One message must cost at
+// most itself: it neither blocks those behind it nor closes the channel over and over.
+#include <taskwire/detail/handler_pool.hpp>
+
+#include <algorithm>
+
+#include <asio/redirect_error.hpp>
+
+#include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/session.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+/// Of an exception's text in a reply, which must fit the smallest frame. Units: bytes.
+constexpr std::size_t error_text_max = 1'024;
+/// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
+constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
+
+response error_response(std::string_view why) {
+    response result;
+    result.headers.append(call_error_header, why.substr(0, error_text_max));
+    return result;
+}
+
+/// Never mandatory: what that means for a direct reply differs from RabbitMQ 4.2 on. A closed
+/// channel is no failure: the request comes again.
+/// *Source*: RabbitMQ, release-notes/4.2.0.md.
+failure publish_reply(channel_core& on, const delivery& task, response answer) {
+    const auto asked = task.properties();
+    if (!asked.reply_to)
+        return {};
+    const spec::basic::publish method{.routing_key = *asked.reply_to};
+    spec::basic::properties properties{.correlation_id = asked.correlation_id};
+    if (!answer.content_type.empty())
+        properties.content_type = answer.content_type;
+    if (!answer.headers.empty())
+        properties.headers = answer.headers;
+    const auto fault = on.publish({method, properties}, offered_body{std::move(answer.body)});
+    const bool comes_again = on.reason() || fault.code == errc::channel_closed;
+    return comes_again ? failure{} : fault;
+}
+
+} // namespace
+
+/// False if the delivery is stale.
+template <class Method>
+bool handler_pool::settle(delivery_id task, const Method& method) {
+    if (consumer().options().no_ack ||
+        consumer().settle(task.channel, method) != settle_result::stale)
+        return true;
+    warn("a handler has ended too late: its message is delivered again");
+    return false;
+}
+
+void handler_pool::acknowledge(const delivery& task) {
+    settle(task, spec::basic::ack{task.delivery_tag()});
+}
+
+/// For a delivery that no handler has seen. One that may be from a stream waits for the channel to
+/// close.
+void handler_pool::give_back(const delivery& task) {
+    if (!consumer().options().no_ack && !consumer().may_be_from_stream(task))
+        consumer().settle(task.channel(), spec::basic::nack{task.delivery_tag(), false, true});
+}
+
+// --- handlers that throw
+
+/// A stream keeps its messages, and RabbitMQ 3.10 closes the connection if one is rejected.
+/// *Source*: RabbitMQ, rabbit_stream_queue.erl, settle.
+asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
+    warn("a handler has failed: " + why);
+    const bool failed_before = std::exchange(mine.has_failed, true);
+    const bool requeue = options_.on_throw == on_throw::requeue && !consumer().options().no_ack;
+    if (requeue && task.redelivered() && deferred_.size() < options_.deferred_count_max &&
+        !consumer().has_ended() && !is_draining_ && !consumer().is_stale(task)) {
+        defer(task);
+        // If every message fails, the pause keeps us from deferring the queue at full speed.
+        if (failed_before && deferred_.size() > 1)
+            co_await pause(mine, task);
+        co_return;
+    }
+    const bool is_stream = co_await is_from_stream(mine, task);
+    if (requeue)
+        co_await pause(mine, task);
+    const auto finish = [&](const auto& settlement) {
+        if (!requeue && handler_.replies())
+            reply_and_settle(task, error_response(why), settlement);
+        else
+            settle(task, settlement);
+    };
+    if (is_stream)
+        finish(spec::basic::ack{task.delivery_tag()});
+    else
+        finish(spec::basic::reject{task.delivery_tag(), requeue});
+}
+
+/// An offset alone proves nothing: a message that was copied from a stream keeps it.
+asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& task) {
+    if (!consumer().may_be_from_stream(task))
+        co_return false;
+    if (!consumer().is_certainly_stream() && !consumer().is_stale(task)) {
+        mine.is_cancellable = true;
+        co_await initiate<>(from_.core(), asio::use_awaitable,
+                            [](consumer_core& self, operation_id operation, auto done) {
+                                self.probe_queue_type(operation, std::move(done));
+                            });
+        mine.is_cancellable = false;
+    }
+    co_return consumer().is_certainly_stream();
+}
+
+asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
+    if (is_draining_ || consumer().has_ended() || consumer().is_stale(task))
+        co_return;
+    asio_error cut_short;
+    mine.pause.expires_at(deadline_after(options_.requeue_pause));
+    co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
+}
+
+/// The broker requeues a message at the head of its queue, so others get through only while we
+/// hold it. Each further deferred delivery can cost a pause; waiting for twice that leaves half of
+/// the time to the others.
+void handler_pool::defer(const delivery& task) {
+    const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
+    const auto unit = std::clamp(options_.requeue_pause, {}, deferral_max);
+    const auto time = std::max(options_.requeue_pause, std::min(unit * pauses, deferral_max));
+    const bool uses_prefetch = task.consumer_tag() == consumer().consumer_tag();
+    deferred_.push_back({task.id(), deadline_after(time), uses_prefetch});
+    arm_deferred_timer();
+
+    const auto used = std::ranges::count(deferred_, true, &deferred::uses_prefetch);
+    const auto prefetch = consumer().options().prefetch_count;
+    const bool leaves_places_idle = prefetch != 0 && prefetch - used < options_.concurrency;
+    if (!uses_prefetch || !leaves_places_idle || consumer().has_ready() ||
+        !consumer().may_overlap())
+        return;
+    for (auto& each : deferred_)
+        each.uses_prefetch = false;
+    consumer().renew_prefetch();
+}
+
+/// Also forgets those that the broker has taken back.
+void handler_pool::requeue_deferred(time_point due_by) {
+    for (const auto& each : deferred_)
+        if (each.due <= due_by)
+            consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
+    std::erase_if(deferred_, [this](const deferred& each) { return consumer().is_stale(each.id); });
+    arm_deferred_timer();
+}
+
+void handler_pool::arm_deferred_timer() {
+    deferred_timer_.cancel();
+    if (deferred_.empty())
+        return;
+    deferred_timer_.expires_at(std::ranges::min(deferred_, {}, &deferred::due).due);
+    deferred_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+        if (!stopped)
+            self->requeue_deferred(now());
+    });
+}
+
+// --- replies
+
+void handler_pool::note_closed(const close_reason& why) {
+    const bool blames_reply = why.by_peer && why.method == spec::basic::publish::id;
+    suspects_replies_ = blames_reply || (why.by_peer && why.code == reply_code::internal_error);
+    if (blames_reply) // the broker's limit may be lower than we assumed
+        accepted_reply_size_ = 0;
+}
+
+/// If a reply makes the broker close the channel or the connection, its request comes again. To
+/// settle it first breaks that cycle, but a loss in between would lose the reply. So this needs a
+/// suspicion, or a direct reply, which is at-most-once anyway. For those the bound holds across
+/// restarts: RabbitMQ 3.10 closes the connection for a direct reply-to name that it cannot decode.
+/// *Source*: RabbitMQ 3.10, rabbit_direct_reply_to.erl, decode_reply_to_v2.
+bool handler_pool::settles_before_reply(const delivery& task) const {
+    if (!task.redelivered())
+        return false;
+    const auto reply_to = task.properties().reply_to;
+    return reply_to && (suspects_replies_ || reply_to->starts_with("amq.rabbitmq.reply-to."));
+}
+
+/// On the consumer's channel, so that the broker takes the two in order.
+template <class Method>
+void handler_pool::reply_and_settle(const delivery& task, response answer,
+                                    const Method& settlement) {
+    const bool settles_first = settles_before_reply(task);
+    if (settles_first && !settle(task, settlement))
+        return;
+    if (const auto fault = publish_reply(*consumer().channel(), task, std::move(answer)))
+        fail_call(task, fault);
+    if (!settles_first)
+        settle(task, settlement);
+}
+
+void handler_pool::reply(const delivery& task, response answer) {
+    reply_and_settle(task, std::move(answer), spec::basic::ack{task.delivery_tag()});
+}
+
+/// For a reply that is larger than any that the broker has accepted: a refusal then closes only the
+/// side channel. The answer to basic.qos shows that the broker has taken the reply before it.
+asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const delivery& task,
+                                                          response& answer) {
+    if (!task.properties().reply_to || consumer().is_stale(task))
+        co_return acknowledge(task);
+    const auto size = answer.body.size();
+    const bool settles_first = settles_before_reply(task);
+    bool is_sent = false;
+    failure unsendable;
+    const auto send = [&](channel_core& side) {
+        is_sent = true;
+        if (!settles_first || settle(task, spec::basic::ack{task.delivery_tag()}))
+            unsendable = publish_reply(side, task, std::move(answer));
+    };
+    const auto start = [&send](consumer_core& self, operation_id operation, auto done) {
+        try_on_side_channel(self.channel()->owner(), send, proto::encode_method(spec::basic::qos{}),
+                            operation, std::move(done));
+    };
+    mine.is_cancellable = true;
+    auto trying = initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
+    const failure outcome = co_await std::move(trying);
+    mine.is_cancellable = false;
+    if (!is_sent) // there was no channel for it
+        co_return reply(task, std::move(answer));
+    if (unsendable)
+        fail_call(task, unsendable);
+    else if (outcome.reason && outcome.reason->method == spec::basic::publish::id)
+        fail_call(task, outcome);
+    else if (!outcome)
+        accepted_reply_size_ = std::max(accepted_reply_size_, size);
+    if (!settles_first)
+        acknowledge(task);
+}
+
+void handler_pool::fail_call(const delivery& task, const failure& refusal) {
+    const auto why = "the reply cannot be sent: " + describe(refusal);
+    warn(why);
+    if (const auto fault = publish_reply(*consumer().channel(), task, error_response(why)))
+        warn("the caller cannot be told: " + describe(fault));
+}
+
+} // namespace taskwire::detail
