@@ -218,9 +218,12 @@ void fickle_broker::settle(session& of, std::uint16_t number) {
 
 void fickle_broker::deliver(session& of, std::uint16_t number) {
     auto& on = of.channels.at(number);
-    for (auto left = roll_.between(1, 3); left > 0; --left)
-        of.far.send_message(number, b::deliver{on.consumer_tag, ++on.delivered, false, "", "jobs"},
-                            {}, "delivered");
+    for (auto left = roll_.between(1, 3); left > 0; --left) {
+        const auto call = std::to_string(roll_.between(1, 4)); // it may pass for a reply
+        const b::deliver method{on.consumer_tag, ++on.delivered, roll_.chance(40), "", "jobs"};
+        of.far.send_message(number, method, {.correlation_id = call, .reply_to = "replies"},
+                            "delivered");
+    }
 }
 
 void fickle_broker::act_unasked(session& of) {

@@ -3,6 +3,11 @@
 #include <string>
 #include <utility>
 
+#include <asio/bind_executor.hpp>
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/dial.hpp>
+
 namespace taskwire::test {
 
 using namespace std::chrono_literals;
@@ -72,15 +77,33 @@ connect_options options_of(std::uint16_t port) {
     return result;
 }
 
+asio::awaitable<asio::ip::tcp::socket> dial_port(std::uint16_t port, bool fails) {
+    if (fails)
+        throw std::runtime_error{"the proxy is down"};
+    asio::ip::tcp::socket socket{co_await asio::this_coro::executor};
+    const asio::ip::tcp::endpoint where{asio::ip::address_v4::loopback(), port};
+    co_await socket.async_connect(where, asio::use_awaitable);
+    co_return socket;
+}
+
 } // namespace
 
+connect_options random_user::draw_connect_options() {
+    auto result = options_of(port_);
+    if (roll_.chance(30))
+        result.dial = dial_with([this](const endpoint& where) {
+            return dial_port(where.port, !has_left_ && roll_.chance(20));
+        });
+    return result;
+}
+
 void random_user::connect() {
-    connection::connect(executor_, options_of(port_), done("connect", keep_in(connections_)));
+    connection::connect(executor_, draw_connect_options(), done("connect", keep_in(connections_)));
 }
 
 void random_user::open_client() {
     client_options options;
-    options.connect = options_of(port_);
+    options.connect = draw_connect_options();
     options.recovery.pause_first = 1ms;
     options.recovery.pause_max = 2ms;
     options.recovery.stable_after = 0ms;
@@ -257,6 +280,98 @@ void random_user::stop_consumer() {
 void random_user::close_consumer() {
     if (const auto* from = pick(consumers_))
         from->close(done("close consumer"));
+}
+
+void random_user::set_prefetch() {
+    if (const auto* from = pick(consumers_))
+        from->set_prefetch(static_cast<std::uint16_t>(roll_.below(4)), done("set prefetch"));
+}
+
+// --- handlers
+
+void random_user::run_consumer() {
+    const auto* from = pick(consumers_);
+    if (from == nullptr)
+        return;
+    const run_options options{
+        .concurrency = static_cast<std::uint16_t>(roll_.between(1, 3)),
+        .on_throw = roll_.chance(70) ? on_throw::requeue : on_throw::reject,
+        .requeue_pause = roll_.chance(70) ? 1ms : std::chrono::milliseconds{1h},
+        .drain_timeout = roll_.chance(50) ? 0ms : 5ms,
+        .on_drain = roll_.chance(50) ? on_drain::finish_received : on_drain::finish_started};
+    const auto run = runs_.emplace_back(std::make_shared<running>(running{*from}));
+    const auto handler = [this, run](const delivery&) { return handle(run); };
+    auto ended = done("run", [this, run](std::error_code) {
+        run->has_ended = true;
+        if (run->handler_count != 0)
+            violation_ = "no handler runs when `run` completes";
+    });
+    ended.what->ends_when_cancelled = false;
+    if (roll_.chance(70))
+        from->run(handler, options, std::move(ended));
+    else
+        from->run(asio::bind_executor(io_.get_executor(), handler), options, std::move(ended));
+}
+
+/// Calls back into the client, stalls, drains its own consumer, throws or replies.
+asio::awaitable<std::string> random_user::handle(std::shared_ptr<running> of) {
+    if (of->has_ended)
+        violation_ = "no handler starts after the end of its run";
+    ++of->handler_count;
+    const std::shared_ptr<void> counted{nullptr, [&of](std::nullptr_t) { --of->handler_count; }};
+    simulation::dice own{roll_.next()};
+    if (!has_left_ && own.chance(40))
+        call(own.next(), "handler");
+    if (own.chance(40)) {
+        // Only a handler on the strand is cancelled by the drain's timeout.
+        const auto executor = co_await asio::this_coro::executor;
+        const bool for_ever =
+            executor != asio::any_io_executor{io_.get_executor()} && own.chance(20);
+        asio::steady_timer stall{executor};
+        stall.expires_after(for_ever ? std::chrono::milliseconds{1h} : 1ms);
+        co_await stall.async_wait(asio::use_awaitable);
+    }
+    if (const auto from = of->from; from && own.chance(5))
+        co_await from.drain();
+    if (own.chance(30))
+        throw std::runtime_error{"the handler fails"};
+    co_return std::string(own.chance(10) ? 70'000 : 1, 'x');
+}
+
+void random_user::drain_consumer() {
+    if (runs_.empty())
+        return;
+    const auto run = runs_[roll_.below(runs_.size())];
+    run->from.drain(done("drain consumer", [run](std::error_code fault) {
+        run->has_ended = run->has_ended || fault != asio::error::operation_aborted;
+    }));
+}
+
+// --- remote calls
+
+void random_user::open_rpc_client() {
+    if (const auto* on = pick(connections_))
+        rpc_client::open(*on, {}, done("open rpc client", keep_in(rpc_clients_)));
+}
+
+void random_user::open_rpc_client_of_client() {
+    if (const auto* on = pick(clients_))
+        rpc_client::open(*on, {}, done("open rpc client of client", keep_in(rpc_clients_)));
+}
+
+void random_user::call_server() {
+    if (const auto* calls = pick(rpc_clients_))
+        calls->call_within(roll_.chance(30) ? 0ms : 5ms, {.routing_key = "jobs"}, {}, "a request",
+                           done("call server"));
+}
+
+void random_user::close_rpc_client() {
+    if (const auto* calls = pick(rpc_clients_))
+        calls->close(done("close rpc client"));
+}
+
+void random_user::drop_rpc_client() {
+    rpc_clients_[roll_.below(rpc_clients_.size())] = {};
 }
 
 // --- connections and clients

@@ -11,6 +11,7 @@
 #include <asio/io_context.hpp>
 
 #include <taskwire/client.hpp>
+#include <taskwire/rpc_client.hpp>
 
 #include <simulation/basics.hpp>
 
@@ -22,7 +23,15 @@ struct begun {
     std::uint64_t inside = 0; ///< decides what its handler calls
     bool is_cancellable = false;
     bool is_completed = false;
+    bool ends_when_cancelled = true; ///< a cancelled `run` drains first
     asio::cancellation_signal signal{};
+};
+
+/// One `consumer::run`.
+struct running {
+    consumer from;
+    std::size_t handler_count = 0; ///< that run now
+    bool has_ended = false;        ///< no handler may start
 };
 
 /// Calls the library's public functions in an order that a seed decides, also from inside of
@@ -49,7 +58,7 @@ class random_user {
     template <class Keep>
     struct completion;
     struct choice;
-    static const std::array<choice, 38> choices;
+    static const std::array<choice, 46> choices;
     template <class Handle>
     using handles = std::array<Handle, 3>;
 
@@ -88,6 +97,15 @@ class random_user {
     void resume_consumer();
     void stop_consumer();
     void close_consumer();
+    void set_prefetch();
+    void run_consumer();
+    asio::awaitable<std::string> handle(std::shared_ptr<running> of);
+    void drain_consumer();
+    void open_rpc_client();
+    void open_rpc_client_of_client();
+    void call_server();
+    void close_rpc_client();
+    void drop_rpc_client();
     void close_connection();
     void wait_connection_closed();
     void close_client();
@@ -102,6 +120,7 @@ class random_user {
     void drop_consumer();
     void copy_handle();
 
+    connect_options draw_connect_options();
     publisher_options draw_publisher_options();
     consumer_options draw_consumer_options();
 
@@ -118,6 +137,9 @@ class random_user {
     handles<channel> channels_;
     handles<publisher> publishers_;
     handles<consumer> consumers_;
+    handles<rpc_client> rpc_clients_;
+    std::vector<std::shared_ptr<running>> runs_;
+    const char* violation_ = nullptr; ///< seen where an exception would be caught
     std::deque<delivery_id> deliveries_;
     std::deque<publish_outcome> unconfirmed_;
     std::vector<std::shared_ptr<begun>> begun_;

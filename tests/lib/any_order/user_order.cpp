@@ -21,11 +21,12 @@ void random_user::complete(begun& which) {
 
 void random_user::check_cancelled() {
     for (const auto& each : std::exchange(cancelled_, {}))
-        if (!each->is_completed)
+        if (!each->is_completed && each->ends_when_cancelled)
             throw simulation::failure{"cancelled, but not completed: " + std::string{each->name}};
 }
 
 void random_user::check_all_completed() const {
+    simulation::check(violation_ == nullptr, violation_);
     for (const auto& each : begun_)
         if (!each->is_completed)
             throw simulation::failure{"never completed: " + std::string{each->name}};
@@ -37,7 +38,7 @@ struct random_user::choice {
     unsigned weight;
 };
 
-const std::array<random_user::choice, 38> random_user::choices{{
+const std::array<random_user::choice, 46> random_user::choices{{
     {"connect", &random_user::connect, 2},
     {"open client", &random_user::open_client, 2},
     {"open channel", &random_user::open_channel, 4},
@@ -63,6 +64,14 @@ const std::array<random_user::choice, 38> random_user::choices{{
     {"resume consumer", &random_user::resume_consumer, 4},
     {"stop consumer", &random_user::stop_consumer, 2},
     {"close consumer", &random_user::close_consumer, 2},
+    {"set prefetch", &random_user::set_prefetch, 4},
+    {"run consumer", &random_user::run_consumer, 10},
+    {"drain consumer", &random_user::drain_consumer, 3},
+    {"open rpc client", &random_user::open_rpc_client, 1},
+    {"open rpc client of client", &random_user::open_rpc_client_of_client, 2},
+    {"call server", &random_user::call_server, 8},
+    {"close rpc client", &random_user::close_rpc_client, 1},
+    {"drop rpc client", &random_user::drop_rpc_client, 1},
     {"close connection", &random_user::close_connection, 1},
     {"wait connection closed", &random_user::wait_connection_closed, 1},
     {"close client", &random_user::close_client, 1},
@@ -133,6 +142,9 @@ void random_user::leave() {
     channels_ = {};
     publishers_ = {};
     consumers_ = {};
+    rpc_clients_ = {};
+    for (const auto& each : runs_)
+        std::exchange(each->from, {}).drain([](std::error_code) {});
 }
 
 } // namespace taskwire::test
