@@ -150,7 +150,7 @@ TEST_SUITE("handler") {
         take(from.drain(use_future));
     }
 
-    TEST_CASE("new: without deferral a failing message keeps its place") {
+    TEST_CASE("without deferral a failing message keeps its place") {
         mailbox seen;
         serving with;
         with.fill(2);
@@ -322,7 +322,7 @@ TEST_SUITE("handler") {
         CHECK(count == 1);
     }
 
-    TEST_CASE("new: a drain can return the deliveries whose handlers have not started") {
+    TEST_CASE("a drain can return the deliveries whose handlers have not started") {
         mailbox started;
         mailbox go_on;
         asio::thread_pool threads{1};
