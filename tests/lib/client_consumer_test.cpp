@@ -104,7 +104,9 @@ TEST_SUITE("client") {
             CHECK(consume->exclusive);
             CHECK(consume->no_local);
             CHECK(!consume->no_ack);
-            CHECK(consume->arguments.bytes() == arguments.view().bytes());
+            table sent{consume->arguments};
+            sent.erase("x-stream-offset"); // nothing has come, so the queue may be a stream
+            CHECK(sent.view().bytes() == arguments.view().bytes());
             with.far.send(1, b::consume_ok{"me"});
         };
         accept();
