@@ -197,6 +197,8 @@ TEST_CASE("a queue that is away is not gone") {
         told{reply_code::internal_error, "INTERNAL_ERROR - Could not declare " + q +
                                              " on node 'rabbit@b' because the metadata store "
                                              "operation timed out"},
+        told{reply_code::internal_error, "INTERNAL_ERROR - failed to declare exchange 'x' in vhost "
+                                         "'/' because the operation timed out"},
         told{reply_code::resource_error,
              "RESOURCE_ERROR - " + q + " does not have a running local replica"},
         told{reply_code::precondition_failed,

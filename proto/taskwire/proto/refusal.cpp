@@ -27,6 +27,8 @@ constexpr std::array known_away_answers{
     // 4.3.5.
     away_answer{reply_code::internal_error, "binding due to timeout"},
     away_answer{reply_code::internal_error, "metadata store operation timed out"},
+    // The same for an exchange. rabbit_channel.erl, exchange.declare; 4.3.
+    away_answer{reply_code::internal_error, "because the operation timed out"},
     // A stream. rabbit_channel.erl, basic.consume, 3.10.8 and 4.0.5; rabbit_stream_queue.erl,
     // consume/3, 4.3.5.
     away_answer{reply_code::resource_error, "does not have a running local replica"},
