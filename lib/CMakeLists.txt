@@ -16,6 +16,8 @@ add_library(taskwire_client STATIC
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
+    taskwire/detail/blocking_context.cpp
+    taskwire/detail/callback_thread.cpp
     taskwire/detail/channel_core.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
@@ -26,6 +28,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/consumer_core.cpp
     taskwire/detail/consumer_life.cpp
     taskwire/detail/handler_pool.cpp
+    taskwire/detail/process.cpp
     taskwire/detail/publisher_core.cpp
     taskwire/detail/records.cpp
     taskwire/detail/rpc_core.cpp
@@ -33,6 +36,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_routing.cpp
     taskwire/detail/shared_loop.cpp
+    taskwire/detail/signal_watch.cpp
     taskwire/detail/stream.cpp
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp

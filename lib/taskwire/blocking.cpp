@@ -2,20 +2,32 @@
 
 #include <functional>
 
-#include <asio/signal_set.hpp>
-
 #include <taskwire/channel.hpp>
 #include <taskwire/detail/blocking_call.hpp>
 #include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/rpc_core.hpp>
+#include <taskwire/detail/signal_watch.hpp>
 #include <taskwire/detail/window_halves.hpp>
 
 namespace taskwire::detail {
 
-/// A publisher or a consumer of a blocking client, which closes in the background at its end.
+/// Creates the state of a handle. It is never destroyed where its destructor could not use the
+/// loop: in a forked child, or when `std::exit` was called from inside the loop.
+template <class State, class... Arguments>
+std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
+    return {new State{std::forward<Arguments>(arguments)...}, [](const State* state) {
+                const cancellation_deferred uninterrupted;
+                if (state->context->process == process_id() && !state->context->loop.is_entered())
+                    delete state;
+            }};
+}
+
+/// A publisher, consumer or RPC client of a blocking client. It closes in the background at its
+/// end.
 template <class Core>
-struct blocking_member {
-    blocking_member(std::shared_ptr<blocking_context> in, handle<Core> of)
-        : context(std::move(in)), held(std::move(of)) {}
+struct blocking_member : blocking_state {
+    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> of)
+        : blocking_state(*owner), client(std::move(owner)), held(std::move(of)) {}
     ~blocking_member() {
         const shared_loop::visit locked{context->loop};
         held = {};
@@ -28,28 +40,33 @@ struct blocking_member {
         return !context->loop.is_shared() && halves.add(window);
     }
 
-    /// Calls an operation of the core that has no result.
-    template <class Operation, class... Arguments>
-    void demand(std::string_view awaited, blocking::timeout within, Operation operation,
-                Arguments... arguments) const {
-        blocking_call{*context, within}.demand(awaited, core(),
-                                               std::bind_front(operation, &core(), arguments...));
-    }
-
-    std::shared_ptr<blocking_context> context;
+    std::shared_ptr<const blocking_state> client; ///< keeps it open
     handle<Core> held;
     window_halves halves;
 };
+
+/// Calls an operation of a handle's core that has no result.
+template <class State, class Operation, class... Arguments>
+void await_operation(const std::shared_ptr<State>& state, std::string_view awaited,
+                     blocking::timeout within, Operation operation, Arguments... arguments) {
+    blocking_call call{state, within};
+    auto& core = state->core();
+    call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
+}
 
 } // namespace taskwire::detail
 
 namespace taskwire::blocking {
 
+using detail::await_operation;
 using detail::blocking_call;
 using detail::client_core;
 using detail::consumer_core;
+using detail::make_blocking_state;
 using detail::operation_id;
 using detail::publisher_core;
+using detail::require_state;
+using detail::rpc_core;
 using detail::shared_loop;
 
 // --- publisher
@@ -61,7 +78,7 @@ struct publisher::state : detail::blocking_member<publisher_core> {
 publish_outcome publisher::publish(const spec::basic::publish& method,
                                    const spec::basic::properties& properties, std::string_view body,
                                    timeout within) const {
-    blocking_call call{*state_->context, within};
+    blocking_call call{state_, within};
     auto& core = state_->core();
     publish_outcome outcome;
     const bool in_time = call.await(
@@ -78,7 +95,7 @@ publish_outcome publisher::publish(const spec::basic::publish& method,
 }
 
 void publisher::close(timeout within) const {
-    state_->demand("the publisher to close", within, &publisher_core::close);
+    await_operation(state_, "the publisher to close", within, &publisher_core::close);
 }
 
 // --- batch
@@ -107,40 +124,43 @@ batch::batch(publisher through) : through_(std::move(through)), tally_(std::make
 std::uint64_t batch::publish(const spec::basic::publish& method,
                              const spec::basic::properties& properties, std::string_view body,
                              timeout within) const {
-    blocking_call call{*through_.state_->context, within};
-    auto& core = through_.state_->core();
+    blocking_call call{through_.state_, within};
+    auto& through = *through_.state_;
+    auto& core = through.core();
+    auto counts = tally_; // like the call, it outlives a global batch
     if (!core.admits(0)) {
-        through_.state_->halves.on_wait();
+        through.halves.on_wait();
         call.demand("a connection with room for the message", core,
                     std::bind_front(&publisher_core::ready, &core));
     }
-    const auto index = tally_->published++;
+    const auto index = counts->published++;
     try {
         core.publish(method, properties, detail::offered_body{body}, 0,
-                     [to = tally_, index](publish_outcome&& outcome) {
+                     [to = std::move(counts), index](publish_outcome&& outcome) {
                          to->note(index, std::move(outcome));
                      });
     } catch (...) { // there was no memory for it
         --tally_->published;
         throw;
     }
-    if (!through_.state_->completes_half(core.options().unconfirmed_count_max))
+    if (!through.completes_half(core.options().unconfirmed_count_max))
         call.linger();
     return index;
 }
 
 std::vector<batch::unconfirmed> batch::take_unconfirmed() const {
-    blocking_call call{*through_.state_->context};
+    blocking_call call{through_.state_};
     call.linger();
     return tally_->take();
 }
 
 std::vector<batch::unconfirmed> batch::wait(timeout within) const {
-    blocking_call call{*through_.state_->context, within};
-    if (tally_->ended != tally_->published)
-        call.demand("the outcomes of a batch", tally_->waiting,
-                    std::bind_front(&detail::waiters<>::add, &tally_->waiting));
-    return tally_->take();
+    blocking_call call{through_.state_, within};
+    const auto counts = tally_; // like the call, it outlives a global batch
+    if (counts->ended != counts->published)
+        call.demand("the outcomes of a batch", counts->waiting,
+                    std::bind_front(&detail::waiters<>::add, &counts->waiting));
+    return counts->take();
 }
 
 // --- consumer
@@ -150,17 +170,27 @@ struct consumer::state : detail::blocking_member<consumer_core> {
 
     /// With no delivery left the broker may be waiting for this very settlement.
     template <class Method>
-    settle_result settle(delivery_id which, const Method& method) {
-        blocking_call call{*context};
-        if (!completes_half(core().options().prefetch_count) && core().has_ready())
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
+                                const Method& method) {
+        blocking_call call{self};
+        auto& core = self->core();
+        if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
             call.linger();
-        return core().settle(which.channel, method);
+        return core.settle(which.channel, method);
     }
+
+    /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
+    bool ignores_stop() const {
+        return core().options().no_ack && (is_cancelled || core().has_ended());
+    }
+
+    bool is_cancelled = false;
 };
 
 std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest) const {
-    blocking_call call{*state_->context, longest};
-    if (state_->context->loop.is_stopped())
+    blocking_call call{state_, longest};
+    const bool is_stopped = state_->context->loop.is_stopped();
+    if (is_stopped && !state_->ignores_stop())
         return std::nullopt;
     call.linger();
     auto& core = state_->core();
@@ -177,105 +207,175 @@ std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest)
     };
     const bool in_time =
         call.await(core, std::bind_front(&consumer_core::next, &core), take, /*is_stoppable=*/true);
-    if (in_time && fault)
+    if (in_time && fault && !is_stopped)
         throw error{fault};
     return arrived;
 }
 
 settle_result consumer::ack(delivery_id which) const {
-    return state_->settle(which, spec::basic::ack{which.delivery_tag});
+    return state::settle(state_, which, spec::basic::ack{which.delivery_tag});
 }
 
 settle_result consumer::ack_up_to(delivery_id which) const {
-    return state_->settle(which, spec::basic::ack{which.delivery_tag, true});
+    return state::settle(state_, which, spec::basic::ack{which.delivery_tag, true});
 }
 
 settle_result consumer::nack(delivery_id which, bool requeue) const {
-    return state_->settle(which, spec::basic::nack{which.delivery_tag, false, requeue});
+    return state::settle(state_, which, spec::basic::nack{which.delivery_tag, false, requeue});
 }
 
 settle_result consumer::reject(delivery_id which, bool requeue) const {
-    return state_->settle(which, spec::basic::reject{which.delivery_tag, requeue});
+    return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
 }
 
 void consumer::pause(timeout within) const {
-    state_->demand("the consumer to pause", within, &consumer_core::aim_for,
-                   proto::subscription::aim::rest);
+    await_operation(state_, "the consumer to pause", within, &consumer_core::aim_for,
+                    proto::subscription::aim::rest);
 }
 
 void consumer::resume(timeout within) const {
-    state_->demand("the consumer to resume", within, &consumer_core::aim_for,
-                   proto::subscription::aim::consume);
+    await_operation(state_, "the consumer to resume", within, &consumer_core::aim_for,
+                    proto::subscription::aim::consume);
 }
 
 void consumer::set_prefetch(std::uint16_t count, timeout within) const {
-    state_->demand("the new prefetch", within, &consumer_core::set_prefetch, count);
+    await_operation(state_, "the new prefetch", within, &consumer_core::set_prefetch, count);
 }
 
 void consumer::cancel(timeout within) const {
-    state_->demand(spec::basic::cancel::name, within, &consumer_core::stop);
+    blocking_call call{state_, within};
+    auto& core = state_->core();
+    state_->is_cancelled = true;
+    call.demand(spec::basic::cancel::name, core, std::bind_front(&consumer_core::stop, &core));
 }
 
 void consumer::close(timeout within) const {
-    state_->demand("the consumer to close", within, &consumer_core::close);
+    await_operation(state_, "the consumer to close", within, &consumer_core::close);
+}
+
+// --- rpc_client
+
+struct rpc_client::state : detail::blocking_member<rpc_core> {
+    using blocking_member::blocking_member;
+};
+
+/// The core keeps the deadline: it knows whether the request was sent.
+delivery rpc_client::call(const spec::basic::publish& method,
+                          const spec::basic::properties& properties, std::string_view body,
+                          timeout within) const {
+    detail::outgoing request{method, properties, detail::offered_body{body}};
+    blocking_call call{state_, std::chrono::milliseconds::max()};
+    auto& core = state_->core();
+    const auto start = [&](operation_id operation, auto done) {
+        core.call(std::move(request), within.value_or(core.options().call_timeout), operation,
+                  done);
+    };
+    delivery reply;
+    call.demand("a reply", core, start, [&](delivery&& arrived) { reply = std::move(arrived); });
+    return reply;
+}
+
+void rpc_client::close(timeout within) const {
+    await_operation(state_, "the RPC client to close", within, &rpc_core::close);
 }
 
 // --- client
 
-struct client::state : detail::blocking_context {
-    using blocking_context::blocking_context;
-
-    /// The core closes when its publishers and consumers have.
+struct client::state final : detail::blocking_state, detail::exit_listener {
+    explicit state(const timing& times)
+        : blocking_state{std::make_shared<detail::blocking_context>(times)} {}
     ~state() {
-        const shared_loop::visit locked{loop};
-        const auto closing = std::exchange(held, {}).core();
-        if (!is_open)
-            return;
-        const shared_loop::wait waiting{loop};
-        closing->wait_closed(0,
-                             [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
-        waiting.until(detail::deadline_after(call_timeout), /*is_stoppable=*/false);
+        const auto deadline = detail::deadline_after(context->call_timeout);
+        close_until(deadline);
+        context->shut_down(deadline, is_exiting);
     }
     client_core& core() const { return *held.core(); }
 
+    /// The core closes when its publishers and consumers have.
+    void close_until(time_point deadline) {
+        const shared_loop::visit locked{context->loop};
+        const auto closing = std::exchange(held, {}).core();
+        if (!is_open)
+            return;
+        const shared_loop::wait waiting{context->loop};
+        closing->wait_closed(0,
+                             [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
+        waiting.until(deadline, /*is_stoppable=*/false);
+    }
+
+    /// Writes the acknowledgements and messages that linger. The client stays open: closing it
+    /// would throw in the program's other threads.
+    void on_exit(time_point deadline) override {
+        is_exiting = true;
+        if (context->loop.is_entered())
+            return;
+        const shared_loop::visit locked{context->loop};
+        context->loop.stop_lingering();
+        const shared_loop::wait waiting{context->loop};
+        core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
+        waiting.until(deadline, /*is_stoppable=*/false);
+    }
+
     template <class Take>
-    void request(proto::encoded_method method, timeout within, Take take) {
+    static void request(const std::shared_ptr<state>& self, proto::encoded_method method,
+                        timeout within, Take take) {
+        blocking_call call{self, within};
+        auto& core = self->core();
         const auto start = [&](operation_id operation, auto done) {
-            core().request(std::move(method), operation, done);
+            core.request(std::move(method), operation, done);
         };
-        blocking_call{*this, within}.demand(spec::method_name(method.id), core(), start, take);
+        call.demand(spec::method_name(method.id), core, start, take);
     }
     template <class Method>
-    reply<Method> request(const Method& method, timeout within) {
+    static reply<Method> request(const std::shared_ptr<state>& self, const Method& method,
+                                 timeout within) {
+        auto& names = require_state(self).core().queue().records().names;
         reply<Method> result;
-        request(proto::encode_method(method), within, [&](const proto::event::reply* answer) {
-            result = detail::reply_of<Method>::read(*answer, core().queue().records().names);
+        request(self, proto::encode_method(method), within, [&](const proto::event::reply* answer) {
+            result = detail::reply_of<Method>::read(*answer, names);
         });
         return result;
     }
     template <class Method>
-    settle_result settle(delivery_id which, const Method& method) {
-        const blocking_call call{*this};
-        return core().settle(which.channel, method);
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
+                                const Method& method) {
+        const blocking_call call{self};
+        return self->core().settle(which.channel, method);
+    }
+
+    /// Opens a core by `open(client, operation, done)`, and returns the state of its handle.
+    /// `finish` turns what was opened into that state's core.
+    template <class Member, class Open, class Finish = std::identity>
+    static std::shared_ptr<Member> open_member(std::shared_ptr<state> self,
+                                               std::string_view awaited, timeout within, Open open,
+                                               Finish finish = {}) {
+        blocking_call call{self, within};
+        decltype(Member::held) opened;
+        call.demand(
+            awaited, self->core(), std::bind_front(open, std::ref(self->core())),
+            [&](const auto& core) { opened = detail::handle{finish(core), self->held.guard()}; });
+        return make_blocking_state<Member>(std::move(self), std::move(opened));
     }
 
     detail::handle<client_core> held;
     bool is_open = false;
+    std::atomic<bool> is_exiting = false;
 };
 
 client::client(const client_options& options, const timing& times)
-    : state_(std::make_shared<state>(times)) {
+    : state_(make_blocking_state<state>(times)) {
+    auto& context = *state_->context;
     const auto last_fault = std::make_shared<std::string>("no answer");
-    auto watched = options;
-    watched.on_event = [last_fault, also = options.on_event](const any_client_event& event) {
+    auto watched = context.adopt_callbacks(options);
+    watched.on_event = [last_fault, also = watched.on_event](const any_client_event& event) {
         if (const auto* pause = std::get_if<client_event::waiting>(&event))
             *last_fault = describe(pause->why);
         if (also)
             also(event);
     };
-    blocking_call call{*state_};
-    auto made = std::make_shared<client_core>(state_->loop.make_queue(), std::move(watched));
-    state_->held = detail::handle{std::move(made)};
+    blocking_call call{state_, {}};
+    state_->held = detail::handle{
+        std::make_shared<client_core>(context.loop.make_queue(), std::move(watched), &context)};
     auto& core = state_->core();
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
@@ -285,114 +385,104 @@ client::client(const client_options& options, const timing& times)
     if (fault)
         throw error{fault};
     state_->is_open = true;
+    detail::notify_at_exit(state_);
 }
 
 std::string client::reply_to(proto::encoded_method method, timeout within) const {
     std::string arguments;
-    state_->request(std::move(method), within,
-                    [&](const proto::event::reply* answer) { arguments = answer->arguments; });
+    state::request(state_, std::move(method), within,
+                   [&](const proto::event::reply* answer) { arguments = answer->arguments; });
     return arguments;
 }
 
 owned<spec::queue::declare_ok> client::request(const spec::queue::declare& method,
                                                timeout within) const {
-    return state_->request(method, within);
+    return state::request(state_, method, within);
 }
 
 got client::request(const spec::basic::get& method, timeout within) const {
-    return state_->request(method, within);
+    return state::request(state_, method, within);
 }
 
 settle_result client::ack(delivery_id which) const {
-    return state_->settle(which, spec::basic::ack{which.delivery_tag});
+    return state::settle(state_, which, spec::basic::ack{which.delivery_tag});
 }
 
 settle_result client::nack(delivery_id which, bool requeue) const {
-    return state_->settle(which, spec::basic::nack{which.delivery_tag, false, requeue});
+    return state::settle(state_, which, spec::basic::nack{which.delivery_tag, false, requeue});
 }
 
 settle_result client::reject(delivery_id which, bool requeue) const {
-    return state_->settle(which, spec::basic::reject{which.delivery_tag, requeue});
+    return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
 }
 
 publisher client::open_publisher(const publisher_options& options, timeout within) const {
-    blocking_call call{*state_, within};
-    auto& core = state_->core();
-    detail::handle<publisher_core> held;
-    call.demand("a publisher to open", core,
-                std::bind_front(&client_core::open_publisher, &core, options),
-                [&](const auto& opened) { held = detail::handle{opened, state_->held.guard()}; });
-    return publisher{std::make_shared<publisher::state>(state_, std::move(held))};
+    const auto open = [&](client_core& core, operation_id operation, auto done) {
+        core.open_publisher(options, operation, done);
+    };
+    return publisher{
+        state::open_member<publisher::state>(state_, "a publisher to open", within, open)};
 }
 
 consumer client::open_consumer(std::string_view queue, const consumer_options& options,
                                timeout within) const {
-    blocking_call call{*state_, within};
-    auto& core = state_->core();
-    detail::handle<consumer_core> held;
-    call.demand("a consumer to open", core,
-                std::bind_front(&client_core::open_consumer, &core,
-                                detail::consumer_request{queue, options}),
-                [&](const auto& opened) { held = detail::handle{opened, state_->held.guard()}; });
-    return consumer{std::make_shared<consumer::state>(state_, std::move(held))};
+    const auto open = [&](client_core& core, operation_id operation, auto done) {
+        core.open_consumer({queue, options}, operation, done);
+    };
+    return consumer{
+        state::open_member<consumer::state>(state_, "a consumer to open", within, open)};
+}
+
+rpc_client client::open_rpc_client(const rpc_options& options, timeout within) const {
+    const auto open = [](client_core& core, operation_id operation, auto done) {
+        core.open_consumer(rpc_core::replies(), operation, done);
+    };
+    return rpc_client{state::open_member<rpc_client::state>(
+        state_, "an RPC client to open", within, open,
+        [&](const auto& replies) { return rpc_core::open(replies, options); })};
 }
 
 void client::update_secret(std::string_view new_secret, std::string_view reason,
                            timeout within) const {
     using method = spec::connection::update_secret;
+    blocking_call call{state_, within};
     auto& core = state_->core();
-    blocking_call{*state_, within}.demand(
-        method::name, core, [&](operation_id operation, auto done) {
-            core.update_secret(proto::encode_method(method{new_secret, reason}), operation, done);
-        });
+    call.demand(method::name, core, [&](operation_id operation, auto done) {
+        core.update_secret(proto::encode_method(method{new_secret, reason}), operation, done);
+    });
 }
 
 std::string client::queue_name(std::string_view declared) const {
+    blocking_call call{state_};
     auto& core = state_->core();
     std::string name;
-    blocking_call{*state_}.demand(
+    call.demand(
         "a queue's name", core, [&](operation_id, auto done) { core.queue_name(declared, done); },
         [&](std::string present) { name = std::move(present); });
     return name;
 }
 
 counters client::read_counters() const {
-    const blocking_call call{*state_};
+    const blocking_call call{state_};
     return state_->core().read_counters();
 }
 
 void client::request_stop() const {
-    std::optional<shared_loop::visit> locked;
-    if (!state_->loop.is_inside())
-        locked.emplace(state_->loop);
-    state_->loop.stop();
+    require_state(state_).context->request_stop();
 }
 
 bool client::stop_requested() const {
-    return state_->loop.is_stopped();
+    return require_state(state_).context->stop_requested();
 }
 
 void client::stop_on_signals(std::initializer_list<int> signals) const {
-    const blocking_call call{*state_};
-    auto& loop = state_->loop;
-    const auto caught = std::make_shared<asio::signal_set>(loop.get_executor());
-    for (const int each : signals) {
-        caught->add(each);
-#if !defined(_WIN32) // with Asio's flags a read or write of the work in hand would fail
-        struct sigaction action{};
-        ::sigaction(each, nullptr, &action);
-        action.sa_flags |= SA_RESTART;
-        ::sigaction(each, &action, nullptr);
-#endif
-    }
-    // The set ends with its handler, and the signals get their default effect.
-    caught->async_wait([caught, &loop](std::error_code, int) { loop.stop(); });
+    const blocking_call call{state_};
+    auto& loop = state_->context->loop;
+    detail::watch_signals(loop.get_executor(), signals, [&loop] { loop.stop(); });
 }
 
 void client::close(timeout within) const {
-    auto& core = state_->core();
-    blocking_call{*state_, within}.demand("the connection to close", core,
-                                          std::bind_front(&client_core::close, &core));
+    await_operation(state_, "the connection to close", within, &client_core::close);
 }
 
 } // namespace taskwire::blocking

@@ -17,12 +17,13 @@
 #include <taskwire/owned.hpp>
 #include <taskwire/publish_outcome.hpp>
 #include <taskwire/publisher_options.hpp>
+#include <taskwire/rpc_options.hpp>
 #include <taskwire/settle_result.hpp>
 
 /// The client for ordinary threads: a call returns its result, and there is no event loop to run.
 ///
 /// *Lifetimes*: handles are cheap to copy, and keep their client open. Arguments need to live only
-/// for the call.
+/// for the call. A default-constructed handle is empty and converts to false; its calls throw.
 /// *Thread safety*: any number of threads may use a handle at once.
 /// *Errors*: calls throw `taskwire::error`; at the end of their time with errc::request_timed_out,
 /// after which the broker may still do what was asked.
@@ -43,6 +44,9 @@ struct timing {
 /// A channel that publishes with confirms, like `taskwire::publisher`.
 class publisher {
   public:
+    publisher() = default;
+    explicit operator bool() const { return state_ != nullptr; }
+
     /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
     /// the message was sent, else `refused`.
     [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
@@ -70,7 +74,9 @@ class batch {
         publish_outcome outcome;
     };
 
+    batch() = default;
     explicit batch(publisher through);
+    explicit operator bool() const { return static_cast<bool>(through_); }
 
     /// Publishes a message, and waits only while the publisher's window is full. Returns its index,
     /// from 0. If it throws, the message is not published and has no index.
@@ -94,7 +100,11 @@ class batch {
 /// get different deliveries.
 class consumer {
   public:
-    /// The next delivery, however long it takes; nothing after `client::request_stop`.
+    consumer() = default;
+    explicit operator bool() const { return state_ != nullptr; }
+
+    /// The next delivery, however long it takes; nothing after `client::request_stop`. A `no_ack`
+    /// consumer that is cancelled first returns the deliveries that it has received.
     [[nodiscard]] std::optional<delivery> next() const {
         return next_within(std::chrono::milliseconds::max());
     }
@@ -126,20 +136,45 @@ class consumer {
     std::shared_ptr<state> state_;
 };
 
+/// A channel for requests and their replies, like `taskwire::rpc_client`. Calls of several threads
+/// are in flight together.
+class rpc_client {
+  public:
+    rpc_client() = default;
+    explicit operator bool() const { return state_ != nullptr; }
+
+    /// Sends a request at most once, and returns its reply, which needs no acknowledgement. It sets
+    /// `mandatory`, `reply_to` and `correlation_id`. The timeout defaults to
+    /// `rpc_options::call_timeout`; at its end the call throws errc::call_timed_out.
+    delivery call(const spec::basic::publish& method, const spec::basic::properties& properties,
+                  std::string_view body, timeout within = {}) const;
+    /// Closes the channel; calls that wait in other threads fail.
+    void close(timeout within = {}) const;
+
+  private:
+    friend class client;
+    struct state;
+    explicit rpc_client(std::shared_ptr<state> of) : state_(std::move(of)) {}
+
+    std::shared_ptr<state> state_;
+};
+
 /// A connection that is restored after a loss, like `taskwire::client`. A thread of its own sends
 /// heartbeats and reconnects while no call is being made.
 ///
-/// The callbacks of its options run one at a time, on that thread or inside any call. They may use
-/// `request_stop` and `stop_requested`; other calls throw there. They must not destroy a handle.
+/// The callbacks of its options run one at a time on a second thread, so a slow one holds up no
+/// call. They may use `request_stop` and `stop_requested`; other calls throw there.
 /// *Lifetimes*: the destructor of the last handle waits for outstanding outcomes and closes in good
-/// order, for `timing::call_timeout` at most.
+/// order, for `timing::call_timeout` at most. It also waits for a callback that is running.
 class client {
   public:
+    client() = default;
     /// Connects, and tries again for `timing::call_timeout`.
     explicit client(const client_options& options, const timing& times = {});
     /// From one URI, or several separated by commas.
     explicit client(std::string_view uris, const timing& times = {})
         : client(client_options::from_uri(uris), times) {}
+    explicit operator bool() const { return state_ != nullptr; }
 
     /// Sends a method and returns its `owned` reply. What it declares or binds is restored after a
     /// loss. Without a connection it fails at once.
@@ -164,6 +199,8 @@ class client {
     [[nodiscard]] consumer open_consumer(std::string_view queue,
                                          const consumer_options& options = {},
                                          timeout within = {}) const;
+    [[nodiscard]] rpc_client open_rpc_client(const rpc_options& options = {},
+                                             timeout within = {}) const;
 
     /// Replaces the secret of this connection, and of later logins, before it expires.
     void update_secret(std::string_view new_secret, std::string_view reason,
@@ -178,7 +215,7 @@ class client {
     void request_stop() const;
     [[nodiscard]] bool stop_requested() const;
     /// Replaces the handlers of these signals: the first signal does `request_stop`, a further one
-    /// has its default effect.
+    /// has its default effect. So has any signal in a forked child.
     void stop_on_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}) const;
 
     /// Closes in good order and for good; calls that wait in other threads end.

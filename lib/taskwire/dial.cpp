@@ -33,9 +33,12 @@ asio::cancellation_slot dial_attempt::get_cancellation_slot() const {
     return state_->give_up.slot();
 }
 
-/// Reading and writing are the same for every family, and nobody asks for the socket's address.
+const strand& dial_attempt::connection_strand() const {
+    return state_->connection_strand;
+}
+
 void dial_attempt::adopt(asio::ip::tcp::socket::native_handle_type socket) const {
-    answer_dial(state_, detail::tcp_socket{state_->executor, asio::ip::tcp::v4(), socket});
+    answer_dial(state_, detail::native_socket{socket});
 }
 
 void dial_attempt::adopt(std::shared_ptr<detail::own_stream> stream) const {

@@ -21,7 +21,8 @@ struct dial_state;
 /// One call of `connect_options::dial`, to be answered with `connected` or `failed` within
 /// `connect_timeout`. The first answer counts; a socket that comes later is closed.
 ///
-/// *Lifetimes*: copies are cheap and share the attempt.
+/// *Lifetimes*: copies are cheap and share the attempt. They may outlive a blocking client, but not
+/// the io_context of an asynchronous one.
 /// *Thread safety*: may be answered from any thread.
 class dial_attempt {
   public:
@@ -29,9 +30,9 @@ class dial_attempt {
 
     /// The broker to be reached. Its name is not resolved.
     const endpoint& where() const;
-    /// The connection's strand.
+    /// The connection's strand; for a blocking client, one whose handlers never overlap with it.
     const strand& get_executor() const;
-    /// Cancelled, on the strand, when the connection gives up this attempt.
+    /// Cancelled, on that strand, when the connection gives up this attempt.
     asio::cancellation_slot get_cancellation_slot() const;
 
     /// Hands over a connected socket of any family, without pending operations. TLS goes on top of
@@ -53,7 +54,7 @@ class dial_attempt {
     /// The same for a stream that cannot be moved.
     template <class Stream>
     void connected(const std::shared_ptr<Stream>& stream) const {
-        adopt(std::make_shared<detail::own_stream>(stream, get_executor()));
+        adopt(std::make_shared<detail::own_stream>(stream, connection_strand()));
     }
 
     /// The next endpoint is tried, and a client tries again later.
@@ -62,6 +63,7 @@ class dial_attempt {
     void failed(const std::exception_ptr& thrown) const;
 
   private:
+    const strand& connection_strand() const;
     void adopt(asio::ip::tcp::socket::native_handle_type socket) const;
     void adopt(std::shared_ptr<detail::own_stream> stream) const;
 
@@ -82,7 +84,7 @@ void spawn_dial(asio::awaitable<void> dialling, const dial_attempt& attempt);
 } // namespace detail
 
 /// Makes a `connect_options::dial` of a coroutine that takes an `endpoint`, and returns a socket or
-/// a stream, or throws. It runs on the connection's strand, and is cancelled when its time is over.
+/// a stream, or throws. It runs on the attempt's executor, and is cancelled when its time is over.
 template <class Coroutine>
 auto dial_with(Coroutine open) {
     return [shared = std::make_shared<Coroutine>(std::move(open))](const dial_attempt& attempt) {

@@ -5,28 +5,37 @@
 #include <string>
 
 #include <taskwire/blocking.hpp>
-#include <taskwire/detail/shared_loop.hpp>
+#include <taskwire/detail/blocking_context.hpp>
+#include <taskwire/detail/process.hpp>
 
 namespace taskwire::detail {
 
-/// What all handles of a blocking client share.
-struct blocking_context {
-    explicit blocking_context(const blocking::timing& times)
-        : loop(std::clamp<std::chrono::milliseconds>(times.linger, std::chrono::milliseconds{1},
-                                                     std::chrono::hours{24})),
-          call_timeout(times.call_timeout) {}
-
-    shared_loop loop;
-    std::chrono::milliseconds call_timeout;
+/// The base of what the copies of a blocking handle share.
+struct blocking_state {
+    std::shared_ptr<blocking_context> context;
 };
 
+/// Throws if a handle is default-constructed or moved from.
+template <class State>
+State& require_state(const std::shared_ptr<State>& state) {
+    if (!state) [[unlikely]]
+        throw error{failure_with(make_error_code(std::errc::invalid_argument),
+                                 "the blocking handle is empty; assign an open one to it first")};
+    return *state;
+}
+
 /// One call of a blocking handle: it holds the lock, and turns a core's operation into a wait.
-class blocking_call : public shared_loop::visit {
+class blocking_call {
   public:
-    explicit blocking_call(blocking_context& in, blocking::timeout within = {})
-        : visit(from_outside(in.loop)), loop_(in.loop), longest_(within.value_or(in.call_timeout)) {
-        loop_.pass_exception_on();
-    }
+    /// A call that does not wait.
+    explicit blocking_call(std::shared_ptr<const blocking_state> of)
+        : blocking_call(std::move(of), {}, false) {}
+    /// A call that may wait. It begins with a cancellation point.
+    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within)
+        : blocking_call(std::move(of), within, true) {}
+
+    /// See `shared_loop::visit::linger`.
+    void linger() { visit_.linger(); }
 
     /// Calls `start(operation, done)` and waits for `done`, whose arguments go to `take`. False if
     /// the wait ended first: the operation is then cancelled, and `take` gets what that causes.
@@ -41,7 +50,11 @@ class blocking_call : public shared_loop::visit {
             take(std::forward<decltype(results)>(results)...);
             is_done = true;
         });
-        waiting.until(deadline_after(longest_), is_stoppable);
+        const auto deadline = deadline_after(longest_);
+        if (is_stoppable)
+            wait_cancellably(waiting, deadline, core, is_done);
+        else
+            waiting.until(deadline, false);
         if (is_done)
             return true;
         core.cancel(ticket.operation);
@@ -73,15 +86,57 @@ class blocking_call : public shared_loop::visit {
     }
 
   private:
-    static shared_loop& from_outside(shared_loop& loop) {
-        if (loop.is_inside()) [[unlikely]]
-            throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
-                                     "a callback has called its own blocking client; leave that to "
-                                     "another thread")};
-        return loop;
+    /// How often a wait that may be endless looks for `pthread_cancel`.
+    static constexpr std::chrono::milliseconds cancellation_interval{500};
+
+    /// The part of a call that outlasts the lock.
+    struct scope {
+        scope(std::shared_ptr<const blocking_state> of, bool may_wait)
+            : state(std::move(of)), context(*require_state(state).context) {
+            if (context.loop.is_entered() || context.callbacks.is_current()) [[unlikely]]
+                throw error{failure_with(make_error_code(std::errc::resource_deadlock_would_occur),
+                                         "a callback has called its own blocking client; leave "
+                                         "that to another thread")};
+            if (may_wait)
+                cancellation.cancellation_point();
+        }
+        ~scope() { context.callbacks.catch_up(); }
+
+        cancellation_deferred cancellation;
+        /// An owner, since `std::exit` in another thread destroys a global handle during the call.
+        std::shared_ptr<const blocking_state> state;
+        blocking_context& context;
+    };
+
+    blocking_call(std::shared_ptr<const blocking_state> of, blocking::timeout within, bool may_wait)
+        : scope_(std::move(of), may_wait),
+          loop_(scope_.context.loop),
+          visit_(loop_),
+          longest_(within.value_or(scope_.context.call_timeout)) {
+        loop_.pass_exception_on();
     }
 
+    template <class Core>
+    void wait_cancellably(const shared_loop::wait& waiting, time_point deadline, Core& core,
+                          const bool& is_done) {
+        while (true) {
+            const auto until = std::min(deadline, coarse_now() + cancellation_interval);
+            waiting.until(until, true);
+            if (is_done || until == deadline || loop_.is_stopped())
+                return;
+            try {
+                scope_.cancellation.cancellation_point();
+            } catch (...) { // the thread ends: the next delivery is for another one
+                core.cancel(waiting.get_ticket().operation);
+                throw;
+            }
+            waiting.renew();
+        }
+    }
+
+    scope scope_;
     shared_loop& loop_;
+    shared_loop::visit visit_;
     std::chrono::milliseconds longest_;
 };
 

@@ -49,9 +49,11 @@ void client_core::abandon() {
         each.core->abandon();
 }
 
-client_core::client_core(std::shared_ptr<completion_queue> queue, client_options options)
+client_core::client_core(std::shared_ptr<completion_queue> queue, client_options options,
+                         callback_host* host)
     : queue_(std::move(queue)),
       options_(std::move(options)),
+      host_(host),
       secret_(options_.connect.protocol.credentials.password),
       recovery_(make_recovery(options_)),
       timer_(queue_->get_strand()) {
@@ -79,7 +81,7 @@ void client_core::on_action(const recovery_action::connect& action) {
     auto options = options_.connect;
     options.endpoints = {options_.connect.endpoints[action.endpoint]};
     options.protocol.credentials.password = secret_.begin_login();
-    session_ = std::make_shared<session>(queue_, std::move(options));
+    session_ = std::make_shared<session>(queue_, std::move(options), host_);
     session_->start(next_operation(), [self = running(), of = session_](const failure& what) {
         if (self->session_ == of)
             self->on_attempted(what);
@@ -374,6 +376,12 @@ void client_core::wait_closed(operation_id operation, close_callback done) {
     if (has_ended() && (!session_ || session_->is_finished()))
         return done({{}, reason_});
     close_waiters_.add(operation, std::move(done));
+}
+
+void client_core::wait_written(close_callback done) {
+    if (!session_)
+        return done({});
+    session_->wait_written(std::move(done));
 }
 
 void client_core::cancel(operation_id operation) {

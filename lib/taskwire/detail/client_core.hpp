@@ -19,6 +19,7 @@
 
 namespace taskwire::detail {
 
+class callback_host;
 class session;
 
 /// The core of a client: it opens one session after another, and restores on each the recorded
@@ -30,7 +31,8 @@ class session;
 /// *Thread safety*: everything but `get_strand` only on the strand.
 class client_core : public std::enable_shared_from_this<client_core> {
   public:
-    client_core(std::shared_ptr<completion_queue> queue, client_options options);
+    client_core(std::shared_ptr<completion_queue> queue, client_options options,
+                callback_host* host = nullptr);
 
     const strand& get_strand() const { return queue_->get_strand(); }
     /// The queue for completions of this client and its publishers and consumers.
@@ -65,6 +67,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void release(const std::shared_ptr<void>& /*held*/) { close(0, {}); }
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
+    /// Calls back when the socket has taken all queued output, or there is no connection.
+    void wait_written(close_callback done);
 
   private:
     friend class loops<client_core>;
@@ -147,6 +151,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     std::shared_ptr<completion_queue> queue_;
     client_options options_;
+    callback_host* host_; ///< null: callbacks run on the strand
     proto::login_secret secret_;
     proto::recovery recovery_;
     proto::topology topology_;

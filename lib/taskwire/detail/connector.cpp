@@ -2,6 +2,7 @@
 
 #if !defined(_WIN32)
 #include <fcntl.h>
+#include <unistd.h>
 #endif
 
 #include <algorithm>
@@ -11,6 +12,8 @@
 
 #include <asio/post.hpp>
 
+#include <taskwire/detail/callback_host.hpp>
+#include <taskwire/detail/process.hpp>
 #include <taskwire/dial.hpp>
 #include <taskwire/error.hpp>
 
@@ -29,13 +32,33 @@ void keep_from_children(tcp_socket& socket) {
 
 } // namespace
 
+native_socket::~native_socket() {
+    if (!handle_)
+        return;
+#if defined(_WIN32)
+    ::closesocket(*handle_);
+#else
+    const cancellation_deferred uninterrupted;
+    ::close(*handle_);
+#endif
+}
+
+/// Reading and writing are the same for every family, and nobody asks for the socket's address.
+void native_socket::release_to(tcp_socket& to, asio_error& fault) {
+    if (handle_)
+        to.assign(asio::ip::tcp::v4(), *handle_, fault);
+    if (!fault)
+        handle_.reset();
+}
+
 connector::connector(const strand& executor, endpoint where, const connect_options& options,
-                     done_callback done)
+                     done_callback done, callback_host* host)
     : strand_(executor),
       where_(std::move(where)),
       tls_options_(options.tls),
       timeout_(options.connect_timeout),
-      dial_(options.dial),
+      host_(host),
+      dial_(options.dial ? std::make_shared<decltype(options.dial)>(options.dial) : nullptr),
       done_(std::move(done)),
       resolver_(executor),
       timer_(executor),
@@ -59,22 +82,32 @@ void connector::start(addresses known) {
 void connector::dial() {
     stage_ = stage::dialling;
     arm_timer();
-    asio::post(strand_, [self = shared_from_this()] {
-        if (!self->done_)
+    dialling_ = std::make_shared<dial_state>(host_ != nullptr ? host_->make_dial_strand() : strand_,
+                                             strand_, where_, weak_from_this());
+    auto call = [state = dialling_, dial = dial_] {
+        if (state->is_given_up)
             return;
-        self->dialling_ = std::make_shared<dial_state>(self->strand_, self->where_, self);
-        const dial_attempt attempt{self->dialling_};
+        const dial_attempt attempt{state};
         try {
-            self->dial_(attempt);
+            (*dial)(attempt);
         } catch (...) {
             attempt.failed(std::current_exception());
         }
-    });
+    };
+    if (host_ != nullptr)
+        host_->run_dial(std::move(call));
+    else
+        asio::post(strand_, std::move(call));
 }
 
-void connector::on_dialled(tcp_socket connected) {
-    keep_from_children(connected);
-    use(std::move(connected));
+void connector::on_dialled(native_socket connected) {
+    tcp_socket socket{strand_};
+    asio_error fault;
+    connected.release_to(socket, fault);
+    if (fault)
+        return on_dialled(diagnosis{fault, "the socket cannot be taken over"});
+    keep_from_children(socket);
+    use(std::move(socket));
 }
 
 void connector::on_dialled(std::shared_ptr<own_stream> connected) {
@@ -93,7 +126,9 @@ void connector::stop_dialling() {
     if (!dialling_)
         return;
     dialling_->waiting.reset();
-    asio::post(strand_, [state = std::move(dialling_)] {
+    dialling_->is_given_up = true;
+    const auto state = std::move(dialling_);
+    asio::post(state->executor, [state] {
         if (!state->is_answered)
             state->give_up.emit(asio::cancellation_type::terminal);
     });
@@ -115,6 +150,7 @@ void connector::resolve() {
             self->connect_next();
         };
     try {
+        const signals_blocked meanwhile; // Asio starts its resolver thread in here
         resolver_.async_resolve(where_.host, std::to_string(where_.port), std::move(on_resolved));
     } catch (const asio_exception& why) { // there is no thread to be had for it
         asio::post(strand_, [self = shared_from_this(), fault = why.code()] {

@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include <asio/cancellation_signal.hpp>
@@ -18,18 +20,40 @@
 
 namespace taskwire::detail {
 
+class callback_host;
 class connector;
 
 /// What a connector shares with its `dial_attempt`.
 struct dial_state {
-    dial_state(const strand& home, endpoint to, std::weak_ptr<connector> by)
-        : executor(home), where(std::move(to)), waiting(std::move(by)) {}
+    dial_state(strand for_dial, strand of_connection, endpoint to, std::weak_ptr<connector> by)
+        : executor(std::move(for_dial)),
+          connection_strand(std::move(of_connection)),
+          where(std::move(to)),
+          waiting(std::move(by)) {}
 
-    strand executor;
+    strand executor; ///< first: it may own the io_context that the other members use
+    strand connection_strand;
     endpoint where;
     std::weak_ptr<connector> waiting; ///< empty once it has given up
     asio::cancellation_signal give_up;
     std::atomic<bool> is_answered{false};
+    std::atomic<bool> is_given_up{false};
+};
+
+/// A connected socket that belongs to no io_context yet. It is closed unless it is released.
+class native_socket {
+  public:
+    using handle_type = tcp_socket::native_handle_type;
+
+    explicit native_socket(handle_type handle) : handle_(handle) {}
+    native_socket(native_socket&& other) noexcept : handle_(std::exchange(other.handle_, {})) {}
+    ~native_socket();
+
+    /// Moves the socket into `to`, unless that fails.
+    void release_to(tcp_socket& to, asio_error& fault);
+
+  private:
+    std::optional<handle_type> handle_;
 };
 
 /// One attempt at one endpoint: resolves its name, connects to one of its addresses, and secures
@@ -52,7 +76,7 @@ class connector : public std::enable_shared_from_this<connector> {
     static constexpr std::size_t address_count_max = 16;
 
     connector(const strand& executor, endpoint where, const connect_options& options,
-              done_callback done);
+              done_callback done, callback_host* host = nullptr);
 
     /// Calls `done` once. Resolves the name unless its addresses are known; a numeric one needs no
     /// resolver, and so no thread.
@@ -60,7 +84,7 @@ class connector : public std::enable_shared_from_this<connector> {
     /// Ends the attempt; `done` is destroyed uncalled.
     void cancel();
 
-    void on_dialled(tcp_socket connected);
+    void on_dialled(native_socket connected);
     void on_dialled(std::shared_ptr<own_stream> connected);
     void on_dialled(const diagnosis& fault);
 
@@ -84,7 +108,8 @@ class connector : public std::enable_shared_from_this<connector> {
     endpoint where_;
     tls_options tls_options_;
     std::chrono::milliseconds timeout_;
-    std::function<void(const dial_attempt&)> dial_;
+    callback_host* host_; ///< null: `dial_` runs on the strand
+    std::shared_ptr<std::function<void(const dial_attempt&)>> dial_;
     std::shared_ptr<dial_state> dialling_;
     done_callback done_;
     stage stage_ = stage::resolving;

@@ -24,9 +24,11 @@ proto::connection session::new_machine() const {
     return {std::move(options), now()};
 }
 
-session::session(std::shared_ptr<completion_queue> queue, connect_options options)
+session::session(std::shared_ptr<completion_queue> queue, connect_options options,
+                 callback_host* host)
     : connection_core(std::move(queue)),
       options_(std::move(options)),
+      host_(host),
       stream_(get_strand()),
       timer_(get_strand()),
       machine_(new_machine()) {}
@@ -37,6 +39,7 @@ void session::abandon() {
     state_ = state::finished;
     opened_.abandon();
     close_waiters_.abandon();
+    write_waiters_.abandon();
     number_waiters_.abandon();
     const auto requests = std::exchange(requests_, {});
     for (const auto& each : std::exchange(channels_, {}))
@@ -133,6 +136,8 @@ void session::flush() {
             return write_rest();
         note_sent(size);
     }
+    if (!write_waiters_.empty()) [[unlikely]]
+        write_waiters_.complete_all({});
     if (state_ == state::draining)
         finish();
 }
@@ -210,6 +215,7 @@ void session::finish() {
     timer_.cancel();
     stop_connecting();
     stream_.close();
+    write_waiters_.complete_all({});
     complete_later(close_waiters_, {{}, reason_});
 }
 
@@ -315,6 +321,13 @@ void session::wait_closed(operation_id operation, close_callback done) {
     close_waiters_.add(operation, std::move(done));
     if (is_finished())
         complete_later(close_waiters_, {{}, reason_});
+}
+
+void session::wait_written(close_callback done) {
+    if (!has_stream())
+        return done({});
+    write_waiters_.add(0, std::move(done));
+    flush();
 }
 
 void session::cancel(operation_id operation) {

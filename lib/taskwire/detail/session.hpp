@@ -17,6 +17,7 @@
 
 namespace taskwire::detail {
 
+class callback_host;
 class connector;
 
 /// The machine on a socket: the only class that knows both.
@@ -32,7 +33,8 @@ class connector;
 class session final : public connection_core, public std::enable_shared_from_this<session> {
   public:
     /// A session that replaces another gets its queue, with the handlers that wait there.
-    session(std::shared_ptr<completion_queue> queue, connect_options options);
+    session(std::shared_ptr<completion_queue> queue, connect_options options,
+            callback_host* host = nullptr);
 
     void start(operation_id operation, close_callback opened);
     void cancel(operation_id operation);
@@ -56,6 +58,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void close_channel(proto::channel_id where);
     void close(operation_id operation, close_callback done);
     void wait_closed(operation_id operation, close_callback done);
+    /// Calls back when the socket has taken all queued output, or is closed.
+    void wait_written(close_callback done);
 
     /// Are fewer bytes than that queued for the socket? If not, `on_writable` of all channels is
     /// called once that is so.
@@ -113,6 +117,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     bool has_more_hosts() const;
     void try_next_host(const diagnosis& fault);
     void log_in();
+    void on_credentials(std::error_code fault);
     bool moves_on(const close_reason& why);
     void move_on_when_idle();
     void give_up_connecting(std::error_code fault, std::string_view why);
@@ -185,6 +190,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     channel_core* find(proto::channel_id where) const;
 
     connect_options options_;
+    callback_host* host_; ///< null: callbacks run on the strand
     stream stream_;
     asio::steady_timer timer_;
     proto::connection machine_;
@@ -196,6 +202,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     std::shared_ptr<const close_reason> reason_;   ///< once closed
     waiters<> opened_;                             ///< one, until the login has succeeded or failed
     waiters<> close_waiters_;
+    waiters<> write_waiters_;
     /// To open a channel when another one has closed.
     waiters<std::shared_ptr<channel_core>> number_waiters_;
     std::unordered_map<proto::request_id, waiting_request> requests_;

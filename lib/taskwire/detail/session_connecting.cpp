@@ -1,5 +1,6 @@
 #include <taskwire/detail/session.hpp>
 
+#include <taskwire/detail/callback_host.hpp>
 #include <taskwire/detail/connector.hpp>
 
 /// From a list of endpoints to a login.
@@ -29,7 +30,8 @@ void session::try_host(std::vector<asio::ip::tcp::endpoint> addresses) {
                 return self->try_next_host(fault);
             self->stream_ = std::move(opened);
             self->log_in();
-        });
+        },
+        host_);
     attempt_ = attempt;
     attempt->start(std::move(addresses));
 }
@@ -80,13 +82,24 @@ void session::move_on_when_idle() {
 }
 
 void session::log_in() {
-    if (const auto& ask = options_.credentials_provider) {
-        const auto fault = ask(options_.protocol.credentials);
-        if (is_finished()) // the provider has closed it
-            return;
-        if (fault)
-            return give_up_connecting(fault, "there are no credentials to log in with");
-    }
+    const auto& provider = options_.credentials_provider;
+    if (!provider)
+        return on_credentials({});
+    if (host_ == nullptr)
+        return on_credentials(provider(options_.protocol.credentials));
+    host_->fetch_credentials(
+        provider, options_.protocol.credentials,
+        [self = running()](std::error_code fault, const proto::credentials& fetched) {
+            self->options_.protocol.credentials = fetched;
+            self->on_credentials(fault);
+        });
+}
+
+void session::on_credentials(std::error_code fault) {
+    if (is_finished()) // it was closed while the provider ran
+        return;
+    if (fault)
+        return give_up_connecting(fault, "there are no credentials to log in with");
     state_ = state::running;
     machine_ = new_machine(); // the handshake's time begins now
     turn();

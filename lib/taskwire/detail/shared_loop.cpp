@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <csignal>
 
+#include <taskwire/detail/process.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
@@ -11,24 +11,6 @@ namespace {
 
 /// After a direct read in vain, only the reactor is used for so long.
 constexpr std::chrono::milliseconds direct_read_pause{250};
-
-/// A thread that is started while one exists takes no signals: they are for the program's threads.
-class signals_blocked {
-#if !defined(_WIN32)
-  public:
-    signals_blocked() {
-        sigset_t all;
-        sigfillset(&all);
-        pthread_sigmask(SIG_BLOCK, &all, &before_);
-    }
-    signals_blocked(const signals_blocked&) = delete;
-    signals_blocked& operator=(const signals_blocked&) = delete;
-    ~signals_blocked() { pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-
-  private:
-    sigset_t before_{};
-#endif
-};
 
 } // namespace
 
@@ -51,25 +33,45 @@ class shared_loop::executor {
     shared_loop* loop_;
 };
 
+thread_local const shared_loop::presence* shared_loop::presence::innermost_ = nullptr;
+
+shared_loop::presence::presence(const shared_loop& in) : loop_(&in), outer_(innermost_) {
+    innermost_ = this;
+}
+
+shared_loop::presence::~presence() {
+    innermost_ = outer_;
+}
+
+bool shared_loop::presence::is_in(const shared_loop& loop) {
+    const auto* each = innermost_;
+    while (each != nullptr && each->loop_ != &loop)
+        each = each->outer_;
+    return each != nullptr;
+}
+
 shared_loop::shared_loop(std::chrono::milliseconds linger)
     : linger_(linger), timer_(get_executor()) {
     to_ring_.reserve(1);
-    [[maybe_unused]] const signals_blocked meanwhile;
+    const signals_blocked meanwhile;
     thread_ = std::thread{[this] { deputise(); }};
 }
 
-shared_loop::~shared_loop() {
+void shared_loop::shut_down() {
+    if (!thread_.joinable())
+        return;
     lock();
     end_wait(deputy_);
     unlock();
     thread_.join();
     work_.reset();
     // Handlers own sockets, which need the reactor's services; destroying one may queue another.
-    holder_ = std::this_thread::get_id();
+    lock();
     io_.shutdown();
     errands_ = {};
     while (!due_.empty())
         due_.pop_front();
+    unlock();
 }
 
 asio::any_io_executor shared_loop::get_executor() {
@@ -107,7 +109,7 @@ void shared_loop::leave(bool may_linger) {
     was_visited_ = true;
     if (!is_watched_)
         wake(deputy_);
-    if (!may_linger || !is_watched_)
+    if (!may_linger || !may_linger_ || !is_watched_)
         is_urgent_ = true;
     if (is_urgent_ && waking_ == 0)
         run_due();
@@ -277,6 +279,7 @@ void shared_loop::end_late_waits() {
 
 /// While calls are made the deputy stays out of the reactor, where every answer would wake it.
 void shared_loop::deputise() {
+    const presence here{*this};
     lock();
     while (!deputy_.is_over) {
         is_watched_ = std::exchange(was_visited_, false);

@@ -26,17 +26,41 @@ namespace taskwire::detail {
 class shared_loop {
     struct waiter;
 
+    /// Records, for `is_entered`, that this thread is working in a loop.
+    class presence {
+      public:
+        explicit presence(const shared_loop& in);
+        presence(const presence&) = delete;
+        presence& operator=(const presence&) = delete;
+        ~presence();
+
+        static bool is_in(const shared_loop& loop);
+
+      private:
+        static thread_local const presence* innermost_;
+
+        const shared_loop* loop_;
+        const presence* outer_;
+    };
+
   public:
     explicit shared_loop(std::chrono::milliseconds linger);
-    ~shared_loop();
+    ~shared_loop() { shut_down(); }
+
+    /// Ends the deputy and destroys all handlers. No call may be waiting.
+    void shut_down();
 
     asio::any_io_executor get_executor();
+    asio::execution_context& get_context() { return io_; }
     /// The queue for a client on this loop.
     std::shared_ptr<completion_queue> make_queue();
     /// Does this thread hold the lock?
     bool is_inside() const {
         return holder_.load(std::memory_order_relaxed) == std::this_thread::get_id();
     }
+    /// Is this thread the deputy, or within a visit, with or without the lock? It must not wait
+    /// for the loop then.
+    bool is_entered() const { return presence::is_in(*this); }
 
     /// Have two threads ever waited at once? Needs the lock.
     bool is_shared() const { return waiters_.size() > 1; }
@@ -44,7 +68,7 @@ class shared_loop {
     /// Holds the lock. At its end the handlers run that it has caused, and these write.
     class visit {
       public:
-        explicit visit(shared_loop& to) : loop_(to) { loop_.lock(); }
+        explicit visit(shared_loop& to) : presence_(to), loop_(to) { loop_.lock(); }
         visit(const visit&) = delete;
         visit& operator=(const visit&) = delete;
         ~visit() { loop_.leave(may_linger_); }
@@ -53,6 +77,7 @@ class shared_loop {
         void linger() { may_linger_ = true; }
 
       private:
+        presence presence_;
         shared_loop& loop_;
         bool may_linger_ = false;
     };
@@ -78,6 +103,8 @@ class shared_loop {
         const ticket& get_ticket() const { return ticket_; }
         /// Returns when the ticket is redeemed, at the deadline or, if stoppable, after `stop`.
         void until(time_point deadline, bool is_stoppable) const;
+        /// Lets `until` wait again after its deadline.
+        void renew() const { ticket_.who->is_over = false; }
 
       private:
         ticket ticket_;
@@ -86,6 +113,10 @@ class shared_loop {
     /// Ends the stoppable waits. Needs the lock.
     void stop();
     bool is_stopped() const { return is_stopped_; }
+    /// From now on every visit writes at its end. Needs the lock.
+    void stop_lingering() { may_linger_ = false; }
+    /// For `pass_exception_on`. Needs the lock.
+    void keep_exception(std::exception_ptr thrown) { thrown_ = std::move(thrown); }
     /// Throws, once, what a handler has thrown. Needs the lock.
     void pass_exception_on() {
         if (thrown_) [[unlikely]]
@@ -150,6 +181,7 @@ class shared_loop {
     bool is_urgent_ = false;   ///< some of `due_` must not linger
     bool was_visited_ = true;  ///< since the deputy looked
     bool is_watched_ = true;   ///< the deputy will look within `linger_`
+    bool may_linger_ = true;
     std::atomic<bool> is_stopped_ = false;
     waiter deputy_;
     std::thread thread_;

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <fstream>
 
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
@@ -13,6 +14,22 @@
 
 namespace taskwire::detail {
 namespace {
+
+/// Keeps OpenSSL usable until the process has ended. By default it frees its tables in an exit
+/// handler, which runs before the destructor of a global client, and while other threads still use
+/// their connections. Only the first initialisation can turn that off, so this precedes the
+/// program's own static objects. Source: OPENSSL_init_crypto(3), OPENSSL_INIT_NO_ATEXIT.
+union openssl_keeper {
+    openssl_keeper() : asio_state() { OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr); }
+    ~openssl_keeper() {} // NOLINT(modernize-use-equals-default): it leaves its member alive
+
+    /// Every ssl::context shares it, and the last owner unloads OpenSSL's configuration.
+    asio::ssl::detail::openssl_init<> asio_state;
+};
+#if defined(__GNUC__)
+[[gnu::init_priority(101)]]
+#endif
+const openssl_keeper openssl_kept;
 
 /// `text` with OpenSSL's last reason, or the system's if that is the cause.
 diagnosis refused(std::string text) {

@@ -1,0 +1,148 @@
+#include <taskwire/detail/blocking_context.hpp>
+
+#include <algorithm>
+#include <string>
+#include <tuple>
+#include <type_traits>
+
+#include <taskwire/detail/process.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+/// A callback's argument that outlives the call.
+template <class Argument>
+using stored = std::conditional_t<std::is_same_v<Argument, std::string_view>, std::string,
+                                  std::remove_cvref_t<Argument>>;
+
+/// Replaces a callback by one that posts the call.
+template <class... Arguments>
+void post_calls_of(std::function<void(Arguments...)>& function, callback_thread& to) {
+    if (!function)
+        return;
+    auto original = std::make_shared<std::function<void(Arguments...)>>(std::move(function));
+    function = [original = std::move(original), &to](Arguments... arguments) {
+        to.post_notification([original, copies = std::tuple<stored<Arguments>...>{arguments...}] {
+            std::apply(*original, copies);
+        });
+    };
+}
+
+} // namespace
+
+/// Runs handlers on the callback thread, under the loop's lock. Its sockets and timers belong to
+/// the loop's reactor, which it keeps alive.
+class blocking_context::dial_executor {
+  public:
+    explicit dial_executor(std::shared_ptr<blocking_context> of) noexcept
+        : context_(std::move(of)) {}
+
+    template <class Function>
+    void execute(Function function) const {
+        context_->callbacks.post([&loop = context_->loop, handler = std::move(function)]() mutable {
+            const shared_loop::visit locked{loop};
+            auto own = std::move(handler); // it is destroyed under the lock, too
+            own();
+        });
+    }
+    asio::execution_context& query(asio::execution::context_t) const noexcept {
+        return context_->loop.get_context();
+    }
+    static constexpr auto query(asio::execution::blocking_t) noexcept {
+        return asio::execution::blocking_t::never;
+    }
+    bool operator==(const dial_executor&) const noexcept = default;
+
+  private:
+    std::shared_ptr<blocking_context> context_;
+};
+
+blocking_context::blocking_context(const blocking::timing& times)
+    : loop(std::clamp<std::chrono::milliseconds>(times.linger, std::chrono::milliseconds{1},
+                                                 std::chrono::hours{24})),
+      call_timeout(times.call_timeout),
+      process(process_id()) {}
+
+client_options blocking_context::adopt_callbacks(client_options options) {
+    auto& connect = options.connect;
+    if (options.on_event || connect.on_log || connect.on_blocked || connect.credentials_provider ||
+        connect.dial)
+        callbacks.start(std::bind_front(&blocking_context::after_callback, shared_from_this()));
+    post_calls_of(options.on_event, callbacks);
+    post_calls_of(connect.on_log, callbacks);
+    post_calls_of(connect.on_blocked, callbacks);
+    return options;
+}
+
+void blocking_context::shut_down(time_point deadline, bool is_exiting) {
+    is_shutting_down_ = true;
+    {
+        const shared_loop::visit locked{loop};
+        on_credentials_.reset();
+    }
+    callbacks.finish(deadline, is_exiting);
+    loop.shut_down();
+}
+
+void blocking_context::request_stop() {
+    if (loop.is_inside()) {
+        loop.stop();
+    } else if (callbacks.is_current()) {
+        is_stop_pending_ = true;
+    } else {
+        const cancellation_deferred uninterrupted;
+        const shared_loop::visit locked{loop};
+        loop.stop();
+    }
+}
+
+bool blocking_context::stop_requested() const {
+    return loop.is_stopped() || (callbacks.is_current() && is_stop_pending_);
+}
+
+void blocking_context::after_callback(const std::exception_ptr& thrown) {
+    if ((!thrown && !is_stop_pending_) || loop.is_entered())
+        return;
+    const shared_loop::visit locked{loop};
+    if (thrown)
+        loop.keep_exception(thrown);
+    if (std::exchange(is_stop_pending_, false))
+        loop.stop();
+}
+
+void blocking_context::fetch_credentials(credentials_provider provider, proto::credentials defaults,
+                                         credentials_callback done) {
+    if (is_shutting_down_)
+        return;
+    on_credentials_ = std::move(done);
+    callbacks.post([this, ask = std::move(provider), fetched = std::move(defaults)]() mutable {
+        if (is_shutting_down_)
+            return;
+        std::error_code fault;
+        try {
+            fault = ask(fetched);
+        } catch (...) { // the attempt fails, and the program's next call gets the exception
+            complete_credentials(make_error_code(std::errc::operation_canceled), fetched);
+            throw;
+        }
+        complete_credentials(fault, fetched);
+    });
+}
+
+void blocking_context::complete_credentials(std::error_code fault,
+                                            const proto::credentials& fetched) {
+    const shared_loop::visit locked{loop};
+    if (on_credentials_)
+        on_credentials_(fault, fetched);
+}
+
+void blocking_context::run_dial(callback<> job) {
+    if (!is_shutting_down_)
+        callbacks.post(std::move(job));
+}
+
+strand blocking_context::make_dial_strand() {
+    return strand{asio::any_io_executor{dial_executor{shared_from_this()}}};
+}
+
+} // namespace taskwire::detail

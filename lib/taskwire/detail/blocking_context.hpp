@@ -1,0 +1,55 @@
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+
+#include <taskwire/blocking.hpp>
+#include <taskwire/detail/callback_host.hpp>
+#include <taskwire/detail/callback_thread.hpp>
+#include <taskwire/detail/shared_loop.hpp>
+
+namespace taskwire::detail {
+
+/// The event loop and the callback thread of a blocking client. Callbacks run without the loop's
+/// lock, so a slow one holds up neither calls nor heartbeats.
+///
+/// *Lifetimes*: the last handle calls `shut_down`. A dial attempt may keep the object for longer.
+class blocking_context final : public callback_host,
+                               public std::enable_shared_from_this<blocking_context> {
+  public:
+    explicit blocking_context(const blocking::timing& times);
+
+    /// Returns these options with callbacks that run on the callback thread, which it starts if
+    /// there are any.
+    client_options adopt_callbacks(client_options options);
+    /// Ends both threads and destroys all handlers. Queued callbacks may run until the deadline.
+    void shut_down(time_point deadline, bool is_exiting);
+
+    /// A callback's request takes effect when it returns, so what it does next is visible to the
+    /// threads that stop.
+    void request_stop();
+    bool stop_requested() const;
+
+    void fetch_credentials(credentials_provider provider, proto::credentials defaults,
+                           credentials_callback done) override;
+    void run_dial(callback<> job) override;
+    strand make_dial_strand() override;
+
+    shared_loop loop;
+    callback_thread callbacks;
+    const std::chrono::milliseconds call_timeout;
+    const long process; ///< that has created it
+
+  private:
+    class dial_executor;
+
+    void after_callback(const std::exception_ptr& thrown);
+    void complete_credentials(std::error_code fault, const proto::credentials& fetched);
+
+    credentials_callback on_credentials_; ///< needs the loop's lock
+    bool is_stop_pending_ = false;        ///< only on the callback thread
+    std::atomic<bool> is_shutting_down_ = false;
+};
+
+} // namespace taskwire::detail

@@ -1,0 +1,95 @@
+#include <taskwire/detail/process.hpp>
+
+#if !defined(_WIN32)
+#include <pthread.h>
+#include <unistd.h>
+#endif
+
+#include <chrono>
+#include <cstdlib>
+#include <mutex>
+#include <vector>
+
+namespace taskwire::detail {
+
+#if defined(_WIN32)
+
+signals_blocked::signals_blocked() = default;
+signals_blocked::~signals_blocked() = default;
+cancellation_deferred::cancellation_deferred() = default;
+cancellation_deferred::~cancellation_deferred() = default;
+void cancellation_deferred::cancellation_point() const {}
+
+long process_id() {
+    return 0; // there is no fork
+}
+
+#else
+
+signals_blocked::signals_blocked() {
+    sigset_t blocked;
+    sigfillset(&blocked);
+    for (const int fault : {SIGBUS, SIGFPE, SIGILL, SIGSEGV})
+        sigdelset(&blocked, fault);
+    pthread_sigmask(SIG_BLOCK, &blocked, &before_);
+}
+
+signals_blocked::~signals_blocked() {
+    pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+}
+
+cancellation_deferred::cancellation_deferred() {
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_);
+}
+
+cancellation_deferred::~cancellation_deferred() {
+    int ignored = 0;
+    pthread_setcancelstate(before_, &ignored);
+}
+
+void cancellation_deferred::cancellation_point() const {
+    int ignored = 0;
+    pthread_setcancelstate(before_, &ignored);
+    pthread_testcancel();
+    pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &ignored);
+}
+
+long process_id() {
+    return ::getpid();
+}
+
+#endif
+
+namespace {
+
+/// For all listeners together.
+constexpr std::chrono::seconds exit_time_max{1};
+
+struct exit_listeners {
+    std::mutex mutex;
+    std::vector<std::weak_ptr<exit_listener>> all;
+};
+
+void run_exit_listeners() {
+    const cancellation_deferred uninterrupted;
+    auto& listeners = per_process<exit_listeners>();
+    std::unique_lock locked{listeners.mutex};
+    const auto all = std::move(listeners.all);
+    locked.unlock();
+    const auto deadline = std::chrono::steady_clock::now() + exit_time_max;
+    for (const auto& each : all)
+        if (const auto listener = each.lock())
+            listener->on_exit(deadline);
+}
+
+} // namespace
+
+void notify_at_exit(std::weak_ptr<exit_listener> listener) {
+    [[maybe_unused]] static const int registered = std::atexit(run_exit_listeners);
+    auto& listeners = per_process<exit_listeners>();
+    const std::lock_guard locked{listeners.mutex};
+    std::erase_if(listeners.all, [](const auto& each) { return each.expired(); });
+    listeners.all.push_back(std::move(listener));
+}
+
+} // namespace taskwire::detail

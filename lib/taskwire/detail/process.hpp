@@ -1,0 +1,80 @@
+#pragma once
+
+#include <atomic>
+#include <csignal>
+#include <memory>
+
+#include <taskwire/types.hpp>
+
+/// What the library needs to be a good guest in a process: signal masks, thread cancellation, fork
+/// and exit.
+namespace taskwire::detail {
+
+/// Blocks signals in this thread, so that a thread started meanwhile leaves them to the program's
+/// threads. Faults such as SIGSEGV stay unblocked, for the program's crash handler.
+class signals_blocked {
+  public:
+    signals_blocked();
+    signals_blocked(const signals_blocked&) = delete;
+    signals_blocked& operator=(const signals_blocked&) = delete;
+    ~signals_blocked();
+
+#if !defined(_WIN32)
+  private:
+    sigset_t before_{};
+#endif
+};
+
+/// Defers `pthread_cancel` for this thread: unwinding out of a read or write would corrupt the
+/// connection. Makes no system call.
+class cancellation_deferred {
+  public:
+    cancellation_deferred();
+    cancellation_deferred(const cancellation_deferred&) = delete;
+    cancellation_deferred& operator=(const cancellation_deferred&) = delete;
+    ~cancellation_deferred();
+
+    /// Unwinds the thread if it was cancelled, unless the program has disabled cancellation.
+    void cancellation_point() const;
+
+  private:
+    [[maybe_unused]] int before_ = 0;
+};
+
+/// Differs in a forked child. Async-signal-safe.
+long process_id();
+
+/// This process's instance of `T`, which is never destroyed. A forked child gets a new one: the
+/// inherited one describes the parent, and its mutex may be locked.
+template <class T>
+T& per_process() {
+    struct instance {
+        long owner;
+        instance* inherited; ///< keeps it reachable, for leak checkers
+        T value{};
+    };
+    static std::atomic<instance*> current{nullptr};
+    auto* found = current.load();
+    while (found == nullptr || found->owner != process_id()) {
+        std::unique_ptr<instance> fresh{new instance{process_id(), found}};
+        if (current.compare_exchange_strong(found, fresh.get()))
+            found = fresh.release();
+    }
+    return found->value;
+}
+
+/// An object with work to finish in `std::exit`, which destroys no local variables.
+class exit_listener {
+  public:
+    /// Runs in the exiting thread. Other threads, and later static destructors, may still use the
+    /// object.
+    virtual void on_exit(time_point deadline) = 0;
+
+  protected:
+    ~exit_listener() = default;
+};
+
+/// Calls the listener when this process exits, if it still exists then. Not in a forked child.
+void notify_at_exit(std::weak_ptr<exit_listener> listener);
+
+} // namespace taskwire::detail
