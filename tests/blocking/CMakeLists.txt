@@ -5,11 +5,27 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 
-add_executable(blocking_test broker_test.cpp scripted_test.cpp writes_test.cpp)
+add_executable(blocking_test broker_test.cpp process_test.cpp scripted_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
 add_test(NAME blocking.scripted COMMAND blocking_test --test-suite=scripted)
 set_tests_properties(blocking.scripted PROPERTIES
     FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 240)
+
+if(NOT WIN32)
+    add_test(NAME blocking.process COMMAND blocking_test --test-suite=process)
+    set_tests_properties(blocking.process PROPERTIES
+        FIXTURES_REQUIRED certificates
+        ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${CMAKE_BINARY_DIR}/certificates
+        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 120)
+endif()
+
+if(NOT TASKWIRE_LIBRARY_TESTS_ONLY)
+    add_executable(blocking_any_order any_order.cpp ../lib/any_order/broker.cpp
+        ../simulation/main.cpp)
+    target_link_libraries(blocking_any_order PRIVATE taskwire_scripted_server)
+    target_include_directories(blocking_any_order PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+    add_test(NAME blocking.any-order COMMAND blocking_any_order --seeds 1 30)
+endif()
 
 function(on_broker name)
     add_test(NAME blocking.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/on_broker.sh ${ARGN})

@@ -116,6 +116,34 @@ TEST_CASE_FIXTURE(with_queue, "a consumer pauses, resumes, settles many and is c
     CHECK(get().empty);
 }
 
+TEST_CASE_FIXTURE(with_queue, "a cancelled no_ack consumer returns its messages after a stop") {
+    const auto consumer = client.open_consumer(queue, {.no_ack = true});
+    put("a");
+    put("b");
+    client.request_stop();
+    CHECK(!consumer.next());
+    consumer.cancel();
+    CHECK(consumer.next().value().body() == "a");
+    CHECK(consumer.next().value().body() == "b");
+    CHECK(!consumer.next());
+}
+
+TEST_CASE_FIXTURE(with_queue, "an RPC call returns its reply, or says why there is none") {
+    const auto requests = client.open_consumer(queue);
+    const auto rpc = client.open_rpc_client();
+    auto calling = aside([&] { return rpc.call({.routing_key = queue}, {}, "12"); });
+    const auto request = requests.next().value();
+    const auto asked = request.properties();
+    CHECK(request.body() == "12");
+    static_cast<void>(publisher.publish({.routing_key = asked.reply_to.value()},
+                                        {.correlation_id = asked.correlation_id}, "144"));
+    CHECK(calling.get().body() == "144");
+    CHECK(thrown_by([&] { return rpc.call({.routing_key = queue}, {}, "", 20ms); }).code() ==
+          errc::call_timed_out);
+    CHECK(thrown_by([&] { return rpc.call({.routing_key = "blocking.absent"}, {}, ""); }).code() ==
+          reply_code::no_route);
+}
+
 TEST_CASE("handles keep their client open, and may end in any thread") {
     std::optional<with_queue> first{std::in_place};
     auto consumer = first->client.open_consumer(first->queue);

@@ -35,10 +35,13 @@ struct played {
     }
     blocking::publisher open_publisher(const publisher_options& options = {}) {
         auto opening = aside([&] { return near->open_publisher(options); });
-        const auto channel = far.open_channel();
-        far.expect<spec::confirm::select>();
-        far.send(channel, spec::confirm::select_ok{});
+        accept_publisher(far);
         return opening.get();
+    }
+    static void accept_publisher(peer& from) {
+        const auto channel = from.open_channel();
+        from.expect<spec::confirm::select>();
+        from.send(channel, spec::confirm::select_ok{});
     }
     blocking::consumer open_consumer() {
         auto opening = aside([&] { return near->open_consumer("q", {.prefetch_count = 9}); });

@@ -1,5 +1,7 @@
 #include <thread>
 
+#include <taskwire/dial.hpp>
+
 #include "played.hpp"
 
 /// Blocking calls against a server that the test plays: silence, losses, the order of answers.
@@ -266,6 +268,55 @@ TEST_CASE("a callback may stop its client; another call throws, and the program 
     CHECK(!consumer.next());
     CHECK(thrown_by([&] { return consumer.next(); }).code() ==
           std::errc::resource_deadlock_would_occur);
+}
+
+TEST_CASE("a slow callback holds up no call") {
+    std::promise<void> entered;
+    std::promise<void> released;
+    std::atomic<int> calls = 0;
+    const auto stall_second = [&] {
+        if (++calls != 2)
+            return std::error_code{};
+        entered.set_value();
+        released.get_future().wait_for(30s);
+        return std::error_code{};
+    };
+    client_options options;
+    SUBCASE("credentials_provider") {
+        options.connect.credentials_provider = [&](proto::credentials&) { return stall_second(); };
+    }
+    SUBCASE("on_log") {
+        options.connect.on_log = [&](auto&&...) { static_cast<void>(stall_second()); };
+    }
+    played with{{}, options};
+    with.far.reset();
+    entered.get_future().wait();
+    auto calling = aside([&] { return with.near->ack({}); });
+    CHECK(calling.wait_for(20s) == std::future_status::ready);
+    released.set_value();
+}
+
+TEST_CASE("a dial attempt may be answered after the client's end") {
+    std::optional<dial_attempt> kept;
+    client_options options;
+    options.connect.dial = [&](const dial_attempt& attempt) { kept = attempt; };
+    const auto what = thrown_by([&] { return blocking::client{options, {.call_timeout = 1s}}; });
+    CHECK(what.code() == errc::request_timed_out);
+    server listener;
+    asio::ip::tcp::socket socket{kept.value().get_executor()};
+    socket.connect({asio::ip::address_v4::loopback(), listener.port()});
+    kept.value().connected(std::move(socket));
+    CHECK_NOTHROW(listener.accept().expect_eof());
+}
+
+TEST_CASE("an empty handle says so") {
+    CHECK(!blocking::client{});
+    CHECK(!blocking::batch{});
+    CHECK(says(thrown_by([] { return blocking::client{}.stop_requested(); }), "empty"));
+    CHECK(says(thrown_by([] { return blocking::publisher{}.publish({}, {}, ""); }), "empty"));
+    CHECK(says(thrown_by([] { return blocking::batch{}.wait(); }), "empty"));
+    CHECK(says(thrown_by([] { return blocking::consumer{}.next(); }), "empty"));
+    CHECK(says(thrown_by([] { return blocking::rpc_client{}.call({}, {}, ""); }), "empty"));
 }
 
 TEST_CASE("a new secret reaches the broker") {

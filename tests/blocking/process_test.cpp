@@ -1,0 +1,163 @@
+#if !defined(_WIN32)
+
+#include <pthread.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <thread>
+
+#include "played.hpp"
+#include "tls_identity.hpp"
+
+/// Blocking clients in a process that exits, forks, gets signals and cancels threads.
+namespace taskwire::test {
+namespace {
+
+std::optional<blocking::client> global_client;
+std::optional<blocking::batch> global_batch;
+
+/// Runs a program in a child process, which ends by `std::exit`, or by SIGALRM if it hangs.
+template <class Program>
+pid_t start_child(Program program) {
+    std::fflush(nullptr);
+    const pid_t child = ::fork();
+    if (child != 0)
+        return child;
+    for (const int each : {SIGABRT, SIGSEGV, SIGTERM}) // in place of doctest's
+        std::signal(each, SIG_DFL);
+    ::alarm(20);
+    [&]() noexcept { program(); }();
+    std::exit(0);
+}
+
+int status_of(pid_t child) {
+    int status = -1;
+    ::waitpid(child, &status, 0);
+    return status;
+}
+
+} // namespace
+
+TEST_SUITE_BEGIN("process");
+
+TEST_CASE("std::exit writes the messages that linger") {
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port()), no_deputy};
+        const blocking::batch batch{client.open_publisher()};
+        batch.publish({}, {}, "last");
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    played::accept_publisher(far);
+    CHECK(far.expect_message().body == "last");
+    CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("a global client with TLS reconnects during exit") {
+    server listener;
+    const auto child = start_child([&] {
+        auto options = options_at(listener.port());
+        options.connect.endpoints[0].tls = true;
+        options.connect.tls.ca_file = certificate_path("ca.pem");
+        global_client.emplace(options);
+        global_batch.emplace(global_client->open_publisher({.on_loss = on_loss::publish_again}));
+        global_batch->publish({}, {}, "last");
+    });
+    const tls_identity identity;
+    for (const bool confirms : {false, true}) {
+        auto far = listener.accept();
+        REQUIRE(far.secure(identity));
+        far.open();
+        played::accept_publisher(far);
+        CHECK(far.expect_message().body == "last");
+        if (confirms) {
+            far.send(1, basic::ack{1});
+            far.expect<spec::channel::close>();
+            far.send(1, spec::channel::close_ok{});
+            far.expect<spec::connection::close>();
+        }
+    }
+    CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("a callback may call std::exit, also with a global client") {
+    server listener;
+    const auto child = start_child([&] {
+        std::promise<void> opened;
+        auto options = options_at(listener.port());
+        options.on_event = [&](const any_client_event&) {
+            opened.get_future().wait();
+            std::exit(0);
+        };
+        global_client.emplace(options);
+        opened.set_value();
+        while (true)
+            ::pause();
+    });
+    auto far = listener.accept();
+    far.open();
+    far.send(0, spec::connection::close{320, "going down"});
+    CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("no thread of the library takes a signal") {
+    if (!is_known_host("localhost"))
+        return;
+    server listener;
+    const auto child = start_child([&] {
+        auto options = options_at(listener.port());
+        options.connect.endpoints[0].host = "localhost";
+        options.connect.on_log = [](log_level, std::string_view, std::string_view) {};
+        const blocking::client client{options};
+        sigset_t term;
+        sigemptyset(&term);
+        sigaddset(&term, SIGTERM);
+        ::pthread_sigmask(SIG_BLOCK, &term, nullptr);
+        ::kill(::getpid(), SIGTERM);
+    });
+    auto far = listener.accept();
+    far.open();
+    CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("a signal for a forked child ends the child, and does not stop the parent") {
+    played with;
+    with.near->stop_on_signals({SIGUSR1});
+    const auto consumer = with.open_consumer();
+    const pid_t child = ::fork();
+    if (child == 0) {
+        std::raise(SIGUSR1);
+        ::_exit(0);
+    }
+    const int status = status_of(child);
+    CHECK((WIFSIGNALED(status) && WTERMSIG(status) == SIGUSR1));
+    with.deliver(1, "next");
+    CHECK(consumer.next().has_value());
+    CHECK(!with.near->stop_requested());
+}
+
+TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none along") {
+    played with{no_deputy};
+    const auto consumer = with.open_consumer();
+    with.deliver(1, "first");
+    const auto publisher = with.open_publisher();
+    const blocking::batch batch{publisher};
+    REQUIRE(consumer.next());
+    batch.publish({}, {}, "leaves when a call waits");
+    std::thread reader{[&] { static_cast<void>(consumer.next()); }};
+    with.far.expect_message();
+    ::pthread_cancel(reader.native_handle());
+    reader.join();
+    with.deliver(2, "second");
+    CHECK(consumer.next_within(20s).value().body() == "second");
+}
+
+TEST_SUITE_END();
+
+} // namespace taskwire::test
+
+#endif
