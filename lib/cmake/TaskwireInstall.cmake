@@ -1,5 +1,5 @@
-# The component `dev` of `cmake --install`: headers, archives, and packages for CMake and pkg-config.
-# All their paths are relative, so the installed tree can be moved.
+# The component `dev` of `cmake --install`: headers, archives, the manual, and packages for CMake and
+# pkg-config. All their paths are relative, so the installed tree can be moved.
 include(CMakePackageConfigHelpers)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/taskwire)
@@ -32,6 +32,13 @@ if(TASKWIRE_HAS_CLIENT)
     install(FILES ${CMAKE_CURRENT_BINARY_DIR}/taskwire.pc
         DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
 endif()
+
+# The manual, with the examples that it links to.
+install(FILES ${PROJECT_SOURCE_DIR}/lib/README.md ${PROJECT_SOURCE_DIR}/lib/CHANGELOG.md
+    DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/libtaskwire-dev COMPONENT dev)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/lib/docs ${PROJECT_SOURCE_DIR}/lib/examples
+    DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/doc/libtaskwire-dev COMPONENT dev
+    FILES_MATCHING PATTERN "*.md" PATTERN "*.cpp")
 
 # Another name of the component.
 install(CODE "execute_process(COMMAND \"${CMAKE_COMMAND}\" --install \"${PROJECT_BINARY_DIR}\"
