@@ -24,6 +24,8 @@ class Install(PackageCase):
 
     def test_clang_calls_every_operation_of_archives_that_were_moved(self):
         moved = self.install("dev").rename(self.folder / "moved")
+        for page in ("README.md", "docs/blocking.md", "examples/overview.cpp"):
+            self.assertTrue((moved / "share/doc/libtaskwire-dev" / page).is_file(), page)
         flags = run("pkg-config", "--cflags", "--libs", next(moved.rglob("taskwire.pc"))).split()
         run("clang++-19", "-std=c++20", "-DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN",
             SOURCE / "tests/released/v1/client.cpp", *flags, "-o", self.folder / "client")
