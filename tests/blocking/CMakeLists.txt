@@ -7,6 +7,8 @@ endif()
 
 add_executable(blocking_test broker_test.cpp process_test.cpp scripted_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
+target_compile_options(blocking_test PRIVATE
+    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>) # as for client_test
 add_test(NAME blocking.scripted COMMAND blocking_test --test-suite=scripted)
 set_tests_properties(blocking.scripted PROPERTIES
     FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 240)

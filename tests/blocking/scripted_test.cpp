@@ -296,6 +296,30 @@ TEST_CASE("a slow callback holds up no call") {
     released.set_value();
 }
 
+TEST_CASE("a dial may block, or be a coroutine") {
+    using asio::ip::tcp;
+    client_options options;
+    SUBCASE("blocking") {
+        options.connect.dial = [](const dial_attempt& attempt) {
+            tcp::socket socket{attempt.get_executor()};
+            socket.connect({asio::ip::address_v4::loopback(), attempt.where().port});
+            attempt.connected(std::move(socket));
+        };
+    }
+    SUBCASE("a coroutine") {
+        options.connect.dial = dial_with([](const endpoint& where) -> asio::awaitable<tcp::socket> {
+            const tcp::endpoint address{asio::ip::address_v4::loopback(), where.port};
+            tcp::socket socket{co_await asio::this_coro::executor};
+            co_await socket.async_connect(address, asio::use_awaitable);
+            co_return socket;
+        });
+    }
+    played with{{}, options};
+    const auto consumer = with.open_consumer();
+    with.deliver(1, "dialled");
+    CHECK(consumer.next().value().body() == "dialled");
+}
+
 TEST_CASE("a dial attempt may be answered after the client's end") {
     std::optional<dial_attempt> kept;
     client_options options;
