@@ -281,7 +281,7 @@ void rpc_client::close(timeout within) const {
 
 // --- client
 
-struct client::state final : detail::blocking_state, detail::exit_listener {
+struct client::state : detail::blocking_state {
     explicit state(const timing& times)
         : blocking_state{std::make_shared<detail::blocking_context>(times)} {}
     ~state() {
@@ -305,7 +305,7 @@ struct client::state final : detail::blocking_state, detail::exit_listener {
 
     /// Writes the acknowledgements and messages that linger. The client stays open: closing it
     /// would throw in the program's other threads.
-    void on_exit(time_point deadline) override {
+    void on_exit(time_point deadline) {
         is_exiting = true;
         if (context->loop.is_entered())
             return;
@@ -360,6 +360,7 @@ struct client::state final : detail::blocking_state, detail::exit_listener {
     detail::handle<client_core> held;
     bool is_open = false;
     std::atomic<bool> is_exiting = false;
+    detail::exit_listener at_exit = [this](time_point deadline) { on_exit(deadline); };
 };
 
 client::client(const client_options& options, const timing& times)
@@ -385,7 +386,7 @@ client::client(const client_options& options, const timing& times)
     if (fault)
         throw error{fault};
     state_->is_open = true;
-    detail::notify_at_exit(state_);
+    detail::notify_at_exit(std::shared_ptr<detail::exit_listener>{state_, &state_->at_exit});
 }
 
 std::string client::reply_to(proto::encoded_method method, timeout within) const {

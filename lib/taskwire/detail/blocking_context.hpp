@@ -2,10 +2,10 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 
 #include <taskwire/blocking.hpp>
-#include <taskwire/detail/callback_host.hpp>
 #include <taskwire/detail/callback_thread.hpp>
 #include <taskwire/detail/shared_loop.hpp>
 
@@ -15,9 +15,11 @@ namespace taskwire::detail {
 /// lock, so a slow one holds up neither calls nor heartbeats.
 ///
 /// *Lifetimes*: the last handle calls `shut_down`. A dial attempt may keep the object for longer.
-class blocking_context final : public callback_host,
-                               public std::enable_shared_from_this<blocking_context> {
+class blocking_context : public std::enable_shared_from_this<blocking_context> {
   public:
+    using credentials_provider = std::function<std::error_code(proto::credentials&)>;
+    using credentials_callback = callback<std::error_code, const proto::credentials&>;
+
     explicit blocking_context(const blocking::timing& times);
 
     /// Returns these options with callbacks that run on the callback thread, which it starts if
@@ -31,10 +33,14 @@ class blocking_context final : public callback_host,
     void request_stop();
     bool stop_requested() const;
 
+    /// Calls the provider, then `done` under the lock. One request at a time. Needs the lock.
     void fetch_credentials(credentials_provider provider, proto::credentials defaults,
-                           credentials_callback done) override;
-    void run_dial(callback<> job) override;
-    strand make_dial_strand() override;
+                           credentials_callback done);
+    /// Runs a job that calls `connect_options::dial`.
+    void run_dial(callback<> job);
+    /// The executor of a dial attempt. Its handlers overlap neither with that job nor with the
+    /// connection's strand. It stays valid after the client's end, and then drops its handlers.
+    strand make_dial_strand();
 
     shared_loop loop;
     callback_thread callbacks;

@@ -50,7 +50,7 @@ void client_core::abandon() {
 }
 
 client_core::client_core(std::shared_ptr<completion_queue> queue, client_options options,
-                         callback_host* host)
+                         blocking_context* host)
     : queue_(std::move(queue)),
       options_(std::move(options)),
       host_(host),

@@ -19,7 +19,7 @@
 
 namespace taskwire::detail {
 
-class callback_host;
+class blocking_context;
 class session;
 
 /// The core of a client: it opens one session after another, and restores on each the recorded
@@ -32,7 +32,7 @@ class session;
 class client_core : public std::enable_shared_from_this<client_core> {
   public:
     client_core(std::shared_ptr<completion_queue> queue, client_options options,
-                callback_host* host = nullptr);
+                blocking_context* host = nullptr);
 
     const strand& get_strand() const { return queue_->get_strand(); }
     /// The queue for completions of this client and its publishers and consumers.
@@ -151,7 +151,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     std::shared_ptr<completion_queue> queue_;
     client_options options_;
-    callback_host* host_; ///< null: callbacks run on the strand
+    blocking_context* host_; ///< null: callbacks run on the strand
     proto::login_secret secret_;
     proto::recovery recovery_;
     proto::topology topology_;

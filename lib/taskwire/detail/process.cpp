@@ -79,7 +79,7 @@ void run_exit_listeners() {
     const auto deadline = std::chrono::steady_clock::now() + exit_time_max;
     for (const auto& each : all)
         if (const auto listener = each.lock())
-            listener->on_exit(deadline);
+            (*listener)(deadline);
 }
 
 } // namespace

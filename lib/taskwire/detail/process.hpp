@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <functional>
 #include <memory>
 
 #include <taskwire/types.hpp>
@@ -63,16 +64,9 @@ T& per_process() {
     return found->value;
 }
 
-/// An object with work to finish in `std::exit`, which destroys no local variables.
-class exit_listener {
-  public:
-    /// Runs in the exiting thread. Other threads, and later static destructors, may still use the
-    /// object.
-    virtual void on_exit(time_point deadline) = 0;
-
-  protected:
-    ~exit_listener() = default;
-};
+/// Finishes work in `std::exit`, which destroys no local variables. It runs in the exiting thread;
+/// other threads and later static destructors may still run.
+using exit_listener = std::function<void(time_point deadline)>;
 
 /// Calls the listener when this process exits, if it still exists then. Not in a forked child.
 void notify_at_exit(std::weak_ptr<exit_listener> listener);

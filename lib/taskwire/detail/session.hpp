@@ -17,7 +17,7 @@
 
 namespace taskwire::detail {
 
-class callback_host;
+class blocking_context;
 class connector;
 
 /// The machine on a socket: the only class that knows both.
@@ -34,7 +34,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
   public:
     /// A session that replaces another gets its queue, with the handlers that wait there.
     session(std::shared_ptr<completion_queue> queue, connect_options options,
-            callback_host* host = nullptr);
+            blocking_context* host = nullptr);
 
     void start(operation_id operation, close_callback opened);
     void cancel(operation_id operation);
@@ -190,7 +190,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     channel_core* find(proto::channel_id where) const;
 
     connect_options options_;
-    callback_host* host_; ///< null: callbacks run on the strand
+    blocking_context* host_; ///< null: callbacks run on the strand
     stream stream_;
     asio::steady_timer timer_;
     proto::connection machine_;

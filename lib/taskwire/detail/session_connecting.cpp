@@ -1,6 +1,6 @@
 #include <taskwire/detail/session.hpp>
 
-#include <taskwire/detail/callback_host.hpp>
+#include <taskwire/detail/blocking_context.hpp>
 #include <taskwire/detail/connector.hpp>
 
 /// From a list of endpoints to a login.
