@@ -16,6 +16,8 @@ add_library(taskwire_client STATIC
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
+    taskwire/detail/blocking_context.cpp
+    taskwire/detail/callback_thread.cpp
     taskwire/detail/channel_core.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
@@ -27,6 +29,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/consumer_life.cpp
     taskwire/detail/handler_pool.cpp
     taskwire/detail/handler_pool_settling.cpp
+    taskwire/detail/process.cpp
     taskwire/detail/publisher_core.cpp
     taskwire/detail/records.cpp
     taskwire/detail/remote_call.cpp
@@ -35,6 +38,7 @@ add_library(taskwire_client STATIC
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_routing.cpp
     taskwire/detail/shared_loop.cpp
+    taskwire/detail/signal_watch.cpp
     taskwire/detail/stream.cpp
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
