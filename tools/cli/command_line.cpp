@@ -186,6 +186,11 @@ std::vector<std::string> operands_of(const CLI::App& app) {
     return result;
 }
 
+bool ends_with_literal(const CLI::App& app) {
+    const std::vector<std::string> words = app.remaining();
+    return words.end() - std::ranges::find(words, "--") > 1;
+}
+
 } // namespace
 
 command_line parse_command_line(const command_table& table, std::vector<std::string> arguments,
@@ -214,7 +219,10 @@ command_line parse_command_line(const command_table& table, std::vector<std::str
     fill.fill_from(read_environment(table));
     if (given_options(app).contains("--config"))
         fill.fill_from(read_config(table, app.get_option("--config")->results().back(), warnings));
-    return {.operands = operands_of(app), .given = given_options(app), .typed = typed};
+    return {.operands = operands_of(app),
+            .given = given_options(app),
+            .typed = typed,
+            .ends_with_literal = ends_with_literal(app)};
 }
 
 } // namespace taskwire::tools

@@ -20,6 +20,7 @@ struct command_line {
     /// file.
     std::set<std::string> given = {};
     std::set<std::string> typed = {}; // those that are arguments
+    bool ends_with_literal = false;   // the last operand comes after `--`
 };
 
 /// Parses `arguments` (without the program's name), then takes missing options from
