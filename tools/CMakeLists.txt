@@ -31,7 +31,7 @@ endfunction()
 
 # The tools' common libraries, each after those that it uses.
 taskwire_add_room(units
-    SOURCES duration.cpp number.cpp size.cpp time_point.cpp
+    SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp
     USES taskwire_fmt)
 taskwire_add_room(desk
     SOURCES channel_board.cpp delay.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
@@ -70,7 +70,7 @@ taskwire_add_room(broker
 taskwire_add_room(producer
     SOURCES delimiter.cpp doubtful_tasks.cpp kept_input.cpp kept_parts.cpp options.cpp postponement.cpp
         producer.cpp producer_outcomes.cpp producer_target.cpp property_builder.cpp record_count.cpp
-        json_object.cpp json_task.cpp producer_messages.cpp
+        json_object.cpp json_task.cpp original_values.cpp producer_messages.cpp
         records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker

@@ -34,7 +34,7 @@ if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
         WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 endif()
 taskwire_add_room_test(producer
-    common_json_test.cpp delimiter_test.cpp json_task_test.cpp
+    common_json_test.cpp delimiter_test.cpp json_task_test.cpp original_values_test.cpp
     kept_input_test.cpp postponement_test.cpp producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
