@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <tools/scoped_environment.hpp>
+#include <tools/temporary_folder.hpp>
 
 #include <ctime>
 
@@ -37,6 +38,38 @@ TEST_CASE("a time without an offset is local") {
     ::tzset();
     CHECK(instant_ms("2026-12-24T19:00") == 1'798'135'200'000);
     CHECK(instant_ms("2026-07-01T02:00") == instant_ms("2026-07-01T00:00Z"));
+}
+
+TEST_CASE("a local time is refused if its zone is missing") {
+    taskwire::tools::test::temporary_folder zones;
+    zones.file("notes", "not a zone", 0644);
+    const scoped_environment folder("TZDIR", zones.path().c_str());
+    for (const char* name : {"Europe/Berlin", ":Europe/Berlin", "CET", "Etc/GMT+5", "GB-Eire",
+                             "+02:00", "notes", "/nonexistent/zone"}) {
+        const scoped_environment zone("TZ", name);
+        wall_time out;
+        CHECK_MESSAGE(parse_time_point("2020-07-01 12:00", out).find("was not found") !=
+                          std::string::npos,
+                      std::string(name));
+        CHECK(instant_ms("2020-07-01T12:00+02:00") == 1'593'597'600'000);
+    }
+}
+
+TEST_CASE("a zone is a file, a POSIX rule, or UTC") {
+    // RFC 8536, version 1: no transitions and one type, "TWO", 7200 s east of UTC.
+    const std::string two_east =
+        "TZif" + std::string(32, '\0') + std::string("\0\0\0\1\0\0\0\4\0\0\x1c\x20\0\0TWO\0", 18);
+    taskwire::tools::test::temporary_folder zones;
+    const std::string path = zones.file("Two", two_east, 0644);
+    const scoped_environment folder("TZDIR", zones.path().c_str());
+    for (const char* name : {"Two", ":Two", path.c_str(), "EET-2", "<+02>-2"}) {
+        const scoped_environment zone("TZ", name);
+        CHECK(instant_ms("2020-07-01 12:00") == instant_ms("2020-07-01T10:00Z"));
+    }
+    for (const char* name : {"", "UTC", "Etc/UTC", ":GMT", "UTC0"}) {
+        const scoped_environment zone("TZ", name);
+        CHECK(instant_ms("2020-07-01 12:00") == instant_ms("2020-07-01T12:00Z"));
+    }
 }
 
 TEST_CASE("what is not a time") {
