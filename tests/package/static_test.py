@@ -11,6 +11,27 @@ from package_support import BUILD, SOURCE, PackageCase, broker, inside, run
 
 BIN = "/usr/local/bin/"
 
+OPENSSL_CONF = """\
+openssl_conf = init
+config_diagnostics = 1
+[init]
+providers = provider_list
+engines = engine_list
+ssl_conf = ssl
+[provider_list]
+default = active
+legacy = active
+[active]
+activate = 1
+[engine_list]
+afalg = engine
+[engine]
+init = 0
+[ssl]
+system_default = tls
+[tls]
+"""
+
 
 def put(root, path, source):
     target = root / path.lstrip("/")
@@ -94,6 +115,25 @@ class Static(PackageCase):
                 if system == "Fedora":  # a module that a static program cannot load
                     put(root, "/etc/nsswitch.conf", "hosts: resolve\n")
                 self.work_and_drain(root, settings, "-u", self.tls_url.replace("127.0.0.1", "localhost"))
+
+    def test_openssl_cnf_loads_no_shared_object_but_its_tls_settings_apply(self):
+        conf = self.folder / "openssl.cnf"
+        conf.write_text(OPENSSL_CONF)
+        how = {"env": {**os.environ, "OPENSSL_CONF": conf, "AMQP_URL": broker("tls-url")}}
+        produce = [self.folder / "bin/taskwire-producer", "--create", self.queue, "task"]
+        run(*produce, **how)
+        maps = run(self.folder / "bin/taskwire-worker", "--once", self.queue, "--shell", "cat /proc/$PPID/maps", **how)
+        self.assertIn("bin/taskwire-worker", maps)
+        self.assertNotRegex(maps, r"\.so\b")
+        conf.write_text(OPENSSL_CONF + "MaxProtocol = TLSv1.1\n")
+        self.assertIn("TLS", run(*produce, expect=69, **how))
+
+    def test_the_openssl_modules_of_another_system_do_not_crash_it(self):
+        root = self.new_root("trixie")
+        put(root, BIN + "taskwire-producer", self.folder / "bin/taskwire-producer")
+        put(root, "/openssl.cnf", OPENSSL_CONF)
+        run(*inside(root), BIN + "taskwire-producer", "--create", "--id", "sha256", self.queue, "task",
+            env={**os.environ, "OPENSSL_CONF": "/openssl.cnf"})
 
     def test_authorities_that_the_user_has_chosen_are_the_only_ones(self):
         root, _ = self.build_image("bare")

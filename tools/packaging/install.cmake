@@ -15,10 +15,11 @@ get_filename_component(openssl_folder ${OPENSSL_SSL_LIBRARY} DIRECTORY)
 foreach(tool IN ITEMS producer worker bench)
     set(program taskwire-${tool}-static)
     add_executable(${program} EXCLUDE_FROM_ALL
-        $<TARGET_OBJECTS:taskwire-${tool}> packaging/static_names.cpp)
+        $<TARGET_OBJECTS:taskwire-${tool}> packaging/static_names.cpp packaging/static_openssl.cpp)
+    target_include_directories(${program} SYSTEM PRIVATE ${OPENSSL_INCLUDE_DIR})
     set_target_properties(${program} PROPERTIES
         OUTPUT_NAME taskwire-${tool} RUNTIME_OUTPUT_DIRECTORY static)
-    target_link_options(${program} PRIVATE -static-pie -s -pthread -Wl,--gc-sections)
+    target_link_options(${program} PRIVATE -static-pie -s -pthread -Wl,--gc-sections,--wrap=dlopen)
     target_link_libraries(${program} PRIVATE -Wl,--start-group ${archives}
         $<TARGET_FILE:taskwire_client> $<TARGET_FILE:taskwire_proto> -Wl,--end-group
         ${openssl_folder}/libssl.a ${openssl_folder}/libcrypto.a)
