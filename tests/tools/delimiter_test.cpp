@@ -5,37 +5,25 @@
 #include <string>
 
 using namespace std::string_literals;
-using taskwire::tools::producer::parse_delimiter;
-
-namespace {
-
-std::string parsed(const std::string& text) {
-    std::string out;
-    CHECK(parse_delimiter(text, out) == "");
-    return out;
-}
-
-} // namespace
+using taskwire::tools::producer::unescape_delimiter;
 
 TEST_CASE("a delimiter as people type it for xargs") {
-    CHECK(parsed(";") == ";");
-    CHECK(parsed("--") == "--");
-    CHECK(parsed("\\n") == "\n");
-    CHECK(parsed("\\t") == "\t");
-    CHECK(parsed("\\0") == "\0"s);
-    CHECK(parsed("\\\\") == "\\");
-    CHECK(parsed("\\") == "\\");
-    CHECK(parsed("\\x3b") == ";");
-    CHECK(parsed("\\x3") == "\3");
-    CHECK(parsed("\\073") == ";");
-    CHECK(parsed("\\r\\n") == "\r\n");
-    CHECK(parsed("<\\x2D\\0051>") == "<-\0051>"s);
+    CHECK(unescape_delimiter(";") == ";");
+    CHECK(unescape_delimiter("--") == "--");
+    CHECK(unescape_delimiter("\\n") == "\n");
+    CHECK(unescape_delimiter("\\t") == "\t");
+    CHECK(unescape_delimiter("\\0") == "\0"s);
+    CHECK(unescape_delimiter("\\\\") == "\\");
+    CHECK(unescape_delimiter("\\") == "\\");
+    CHECK(unescape_delimiter("\\x3b") == ";");
+    CHECK(unescape_delimiter("\\x3") == "\3");
+    CHECK(unescape_delimiter("\\073") == ";");
+    CHECK(unescape_delimiter("\\r\\n") == "\r\n");
+    CHECK(unescape_delimiter("<\\x2D\\0051>") == "<-\0051>"s);
 }
 
-TEST_CASE("what is no escape is refused") {
-    std::string out;
-    for (const char* text : {"\\d", "a\\", "\\x", "\\xg", "\\9", "\\777", "\\|"}) {
-        CAPTURE(std::string(text));
-        CHECK(parse_delimiter(text, out).find("'" + std::string(text) + "'") == 0);
-    }
+TEST_CASE("an unknown escape is literal") {
+    for (const std::string text : {"\\end", "a\\", "\\x", "\\xg", "\\9", "\\777", "\\|"})
+        CHECK(unescape_delimiter(text) == text);
+    CHECK(unescape_delimiter("\\end\\n") == "\\end\n");
 }

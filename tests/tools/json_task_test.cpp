@@ -56,6 +56,9 @@ TEST_CASE("a bad line is told with its column and cause") {
         {R"({"headers":{"n":9223372036854775808}})", "36: a header's number"},
         {R"({"headers":{")" + std::string(256, 'x') + "\":1}}", "270: a header's name"},
         {R"({"headers":{"n":)" + std::string(32, '['), "48: headers must not nest"},
+        {R"({"id":1,"delivery":{"id_base64":"?"}})", R"(9: "delivery": "id_base64" must be a str)"},
+        {R"({"headers":{},"delivery":{"headers_base64":"AQ"}})",
+         R"(15: "delivery": "headers_base64" must be an AMQP)"},
         {R"({"ttl":0})", R"(2: "ttl": 0 drops)"},
         {R"({"at":"noon"})", R"(2: "at": 'noon' is not a time)"},
         {R"({"delay":1,"at":1})", R"(12: "at": give either)"},
@@ -66,6 +69,22 @@ TEST_CASE("a bad line is told with its column and cause") {
     producer_options routed;
     routed.exchange = "e";
     CHECK(read_as_task(R"({"body":1,"delay":1})", routed).starts_with("11: a delay needs a QUEUE"));
+}
+
+TEST_CASE("headers that cannot fit a frame are refused before the rest of the line is read") {
+    const producer_options options;
+    json_task_reader reader(options, 4096);
+    for (const auto& [start, element] : {std::pair{R"({"h":[)", "0,"},
+                                         {R"({"h":[)", "0.5,"},
+                                         {R"({"h":[[)", "{},"},
+                                         {"{", R"("":null,)"}}) {
+        std::string line = std::string(R"({"body":1,"headers":)") + start;
+        while (line.size() < 100'000)
+            line += element;
+        const line_fault fault = reader.read(line).value_or(line_fault{});
+        CHECK(fault.is_too_large);
+        CHECK(fault.text.starts_with(R"("headers": must fit into one frame of 4096 bytes)"));
+    }
 }
 
 TEST_CASE("a damaged line is refused, or has the body that a whole parse finds") {

@@ -156,12 +156,30 @@ class ProducerTest(unittest.TestCase):
                                          b"z", b"", b"", b"1", b"[1,2]", b"", b"-x", b"a\r", b"b",
                                          b"c", b" \t", b"d"])
 
-    def test_utf_16_is_refused_whole(self):
+    def test_utf_16_and_cr_line_ends_are_refused_whole(self):
         self.declare()
-        done = producer(self.queue, stdin="a\nb\n".encode("utf-16"))
-        self.assertEqual(done.code, 64, done.stderr)
-        self.assertIn("iconv -f UTF-16 -t UTF-8", done.stderr)
-        self.assertEqual(self.count(), 0)
+        for text, remedy in (("a\nb\n".encode("utf-16"), "iconv -f UTF-16 -t UTF-8"),
+                             ("a\nb\n".encode("utf-16-le"), "iconv -f UTF-16LE -t UTF-8"),
+                             (b"a\rb\r", r"tr '\r' '\n'")):
+            with self.subTest(remedy), tempfile.TemporaryDirectory() as folder:
+                with open(folder + "/left", "w+b", buffering=0) as left:
+                    left.write(text)
+                done = producer(self.queue, "--rejects", left.name, stdin=text)
+                self.assertEqual(done.code, 64, done.stderr)
+                self.assertIn(remedy, done.stderr)
+                self.assertEqual(os.path.getsize(left.name), len(text))
+                self.assertEqual(self.count(), 0)
+                self.assertEqual(producer("-w", self.queue, stdin=text).code, 0)
+                self.assertEqual(self.bodies(), [text])
+
+    def test_the_first_line_with_cr_or_nul_gets_a_warning(self):
+        self.declare()
+        lines = [b"one", b"two\rthree", b"four\0"]
+        done = producer(self.queue, stdin=b"\n".join(lines))
+        self.assertIn("line 2 contains a carriage return", done.stderr)
+        self.assertNotIn("line 3", done.stderr)
+        self.assertNotIn("contains", producer("-d", r"\n", self.queue, stdin=b"\n".join(lines)).stderr)
+        self.assertEqual(self.bodies(), 2 * lines)
 
     def test_a_closed_stdin_or_stdout_is_told(self):
         self.declare()
@@ -545,6 +563,23 @@ class ProducerTest(unittest.TestCase):
         self.assertEqual(done.returncode, 64)
         self.assertTrue(done.stderr.startswith(b"usage: taskwire-producer [OPTIONS] QUEUE BODY..."))
         self.assertEqual(producer().code, 64)
+
+    @needs_terminal
+    def test_create_on_a_terminal_only_creates_the_queue(self):
+        main_end, terminal = pty.openpty()
+        self.addCleanup(os.close, main_end)
+        self.addCleanup(os.close, terminal)
+
+        def on_terminal(*arguments, **environment):
+            return subprocess.run([PRODUCER, "-u", URL, self.queue, *arguments], stdin=terminal, timeout=60,
+                                  capture_output=True, env={**os.environ, **environment}).returncode
+        self.assertEqual(on_terminal(TASKWIRE_CREATE="1"), 64)
+        self.assertEqual(on_terminal("--create", "-"), 64)
+        with tempfile.NamedTemporaryFile(buffering=0) as left:
+            left.write(b"task\n")
+            self.assertEqual(on_terminal("--create", "--rejects", left.name), 0)
+            self.assertEqual(os.path.getsize(left.name), 5)
+        self.assertEqual(self.count(), 0)
 
     def test_our_parents_pipe_stays_blocking(self):
         self.declare()

@@ -42,11 +42,19 @@ TEST_CASE("where tasks come from") {
     CHECK(parse({"q", "-q", "--", "-y"}).bodies == strings{"-y"});
     CHECK(parse({"q", "-f", "a", "--", "-y"}).files == strings{"a", "-y"});
     CHECK(parse({"q", "-d", "--"}).records.delimiter == "--");
+    CHECK(parse({"q", "-d", "\\end\\n"}).records.delimiter == "\\end\n");
     const auto files = parse({"q", "-f", "a", "b", "c"});
     CHECK(files.input == input_kind::files);
     CHECK(files.files == strings{"a", "b", "c"});
     CHECK(files.queue == "q");
     CHECK(parse({"-f", "a", "q"}).queue == "q");
+}
+
+TEST_CASE("a dash is stdin, but a body after --") {
+    for (const strings& each : {strings{"q", "-"}, {"q", "-", "--"}, {"-d", "--", "q", "-"}})
+        CHECK(parse(each).input == input_kind::standard_input);
+    for (const strings& each : {strings{"q", "--", "-"}, {"--", "q", "-"}, {"-e", "x", "--", "-"}})
+        CHECK(parse(each).bodies == strings{"-"});
 }
 
 TEST_CASE("an exchange takes the queue's place") {

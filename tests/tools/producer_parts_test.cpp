@@ -76,6 +76,26 @@ TEST_CASE("lines of --print") {
     const tracked_task odd{.id = "i", .file = "a\"\xff", .number = 1};
     CHECK(print_line(print_choice::json, odd) ==
           "{\"task\":1,\"file\":\"a\\\"\xef\xbf\xbd\",\"id\":\"i\",\"size\":0}\n");
+    CHECK(print_line(print_choice::json, {.id = "\x80"}).find(R"("id_base64":"gA==")") !=
+          std::string::npos);
+}
+
+TEST_CASE("a task's own headers hide common ones, in linear time") {
+    // Quadratic code would need minutes here.
+    constexpr int count = 100'000;
+    task_properties common;
+    taskwire::table own;
+    for (int i = 0; i < count; ++i) {
+        common.headers.emplace_back(std::to_string(2 * i), "common");
+        own.append(std::to_string(i), "own");
+    }
+    property_builder builder(common);
+    builder.make("id", 0, {});
+    const auto headers =
+        builder.overlay({.headers = own.view()}).headers.value_or(taskwire::table_view{});
+    CHECK(std::distance(headers.begin(), headers.end()) == count + count / 2);
+    CHECK(headers.find("2")->as_string() == "own");
+    CHECK(headers.find("100000")->as_string() == "common");
 }
 
 TEST_CASE("properties of a task") {

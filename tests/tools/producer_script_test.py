@@ -4,6 +4,8 @@
 Usage: producer_script_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import base64
+import datetime
+import decimal
 import json
 import pathlib
 import select
@@ -111,6 +113,28 @@ class JsonLines(ScriptCase):
         self.assertEqual((body, task.message_id, task.type, task.headers["colour"]),
                          (binary, "first", "t", "blue"))
         self.assertNotIn("task-attempt", task.headers)
+
+    def test_binary_properties_and_header_types_survive_a_round_trip(self):
+        def worker(*arguments, expect=0):
+            return self.tool(worker_support.WORKER, *arguments, expect=expect)[0]
+
+        def through_the_failed_queue():
+            worker("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
+            return worker("failed", self.queue, "ls", "--json", "--body")
+        headers = {"raw": b"\xff\x00", "text": b"bytes", b"\x80name": "value", "price": decimal.Decimal("1.5"),
+                   "deep": {"at": [datetime.datetime(2020, 7, 1, 12)]}}
+        self.declare()
+        for export in (lambda: worker("--jsonl", "--exit-when-empty", self.queue), through_the_failed_queue):
+            self.publish(b"x", message_id=b"\x80\x01", correlation_id=b"\x81", headers=headers)
+            self.produce("--jsonl", self.queue, stdin=export())
+            _, task, _ = self.take()
+            self.assertEqual((task.message_id, task.correlation_id), (b"\x80\x01", b"\x81"))
+            self.assertEqual({name: task.headers.get(name) for name in headers}, headers)
+
+    def test_a_line_with_huge_headers_is_refused_and_the_next_is_sent(self):
+        err = self.feed(lines({"body": "a", "headers": {"h": [0] * 200_000}}, {"body": "b"}), expect=1)
+        self.assertIn('line 1, column 15: "headers": must fit into one frame of 131072 bytes', err)
+        self.assertEqual(self.bodies(), [b"b"])
 
     def test_it_reads_only_lines_of_stdin(self):
         for other in (["-0"], ["body"], ["-f", __file__]):

@@ -8,6 +8,7 @@
 using namespace std::string_literals;
 using taskwire::tools::producer::add_frame;
 using taskwire::tools::producer::framing;
+using taskwire::tools::producer::line_warning;
 using taskwire::tools::producer::record;
 using taskwire::tools::producer::record_options;
 using taskwire::tools::producer::record_splitter;
@@ -56,6 +57,18 @@ void check(const record_options& options, const std::string& input,
     }
 }
 
+/// The remedy if the input is refused, otherwise "". Its first byte comes alone.
+std::string converter_for(std::string_view input, const record_options& options = {}) {
+    record_splitter splitter(options);
+    const std::size_t first = input.empty() ? 0 : 1;
+    splitter.feed(input.substr(0, first));
+    CHECK_FALSE(splitter.check_text());
+    splitter.feed(input.substr(first));
+    splitter.finish();
+    const auto fault = splitter.check_text();
+    return fault ? fault->converter : "";
+}
+
 } // namespace
 
 TEST_CASE("lines") {
@@ -80,21 +93,41 @@ TEST_CASE("a UTF-8 mark is no part of the first line") {
     check({.cut = framing::whole}, mark, {mark + "|1|1"});
 }
 
-TEST_CASE("UTF-16 text is known by its mark, which may come in pieces") {
-    const auto is_utf16 = [](const std::string& input, const record_options& options = {}) {
-        record_splitter splitter(options);
-        splitter.feed(input.substr(0, 1));
-        CHECK_FALSE(splitter.is_utf16());
-        splitter.feed(std::string_view(input).substr(1));
-        return splitter.is_utf16();
-    };
-    CHECK(is_utf16("\xff\xfe"
-                   "a\0\n\0"s));
-    CHECK(is_utf16("\xfe\xff\0a\0\n"s));
-    CHECK_FALSE(is_utf16("\xff\xfe"
-                         "a\0"s,
-                         {.cut = framing::whole}));
-    CHECK_FALSE(is_utf16("a\rb"));
+TEST_CASE("UTF-16 is detected before the first line, with or without a byte order mark") {
+    CHECK(converter_for("\xff\xfex\0\n\0"s) == "iconv -f UTF-16 -t UTF-8");
+    CHECK(converter_for("\xfe\xff\0x\0\n"s) == "iconv -f UTF-16 -t UTF-8");
+    for (const std::u16string_view text :
+         {u"aa\r\nbb\r\n", u"no newline", u"\nx", u"да\n", u"日本\n"}) {
+        std::string little;
+        std::string big;
+        for (const char16_t unit : text) {
+            const auto low = static_cast<char>(unit);
+            const auto high = static_cast<char>(unit >> 8U);
+            little += {low, high};
+            big += {high, low};
+        }
+        CHECK(converter_for(little) == "iconv -f UTF-16LE -t UTF-8");
+        CHECK(converter_for(big) == "iconv -f UTF-16BE -t UTF-8");
+    }
+}
+
+TEST_CASE("lines that end in CR alone are refused") {
+    for (const char* input : {"aa\rbb\rcc\r", "aa\rbb", "\raa"})
+        CHECK(converter_for(input) == R"(tr '\r' '\n')");
+}
+
+TEST_CASE("other lines are not refused, and other framings take any bytes") {
+    for (const std::string& input : {""s, "a\r"s, "a\r\nb\rc"s, "a\rb\n"s, "x\0y\n\xff\xfe\n"s})
+        CHECK(converter_for(input).empty());
+    for (const framing cut : {framing::null, framing::delimiter, framing::whole})
+        for (const std::string& input : {"\xff\xfex\0"s, "a\0b\0\n\0"s, "a\rb\r"s})
+            CHECK(converter_for(input, {.cut = cut, .delimiter = "\n"}).empty());
+}
+
+TEST_CASE("a line with NUL or CR gets a warning") {
+    CHECK(line_warning("one\0two"s).starts_with("contains a NUL byte; use -0"));
+    CHECK(line_warning("one\rtwo").starts_with(R"(contains a carriage return; use -d '\r')"));
+    CHECK(line_warning("one\ttwo \xff").empty());
 }
 
 TEST_CASE("empty lines can be kept") {

@@ -69,6 +69,8 @@ TEST_CASE("where the URL comes from: flag, file, TASKWIRE_URL, AMQP_URL, default
                               "a");
     CHECK(failure_of({"--url-file", wide.path()}) ==
           "--url-file: " + wide.path() + " is in UTF-16; save it as UTF-8");
+    const temporary_file without_bom(std::string{'a', '\0', 'm', '\0'});
+    CHECK(failure_of({"--url-file", without_bom.path()}).ends_with("save it as UTF-8"));
     CHECK(resolved({"-u", "amqp://from-flag/v\r"}).protocol.virtual_host == "v");
     CHECK(resolved({"-u", "amqp://from-flag/"}).endpoints.front().host == "from-flag");
     const scoped_environment file("TASKWIRE_URL_FILE", secret.path().c_str());

@@ -45,9 +45,23 @@ TEST_CASE("a task's line has its body, properties and headers") {
                  R"("content_encoding":"e","correlation_id":"c","reply_to":"r","priority":7,)"
                  R"("expiration":"500","user_id":"u","app_id":"a","timestamp":12,)"
                  R"("headers":{"to":"a\"n","list":[-1,true],"raw":"\ufffd"},)"
-                 R"("delivery":{"exchange":"","routing_key":"q","redelivered":true}})");
+                 R"("delivery":{"exchange":"","routing_key":"q","redelivered":true,)"
+                 R"("headers_base64":"AnRvUwAAAANhIm4EbGlzdEEAAAAHSf////90AQNyYXdTAAAAAf8="}})");
     append_task_line(out.erase(), delivered_with({}, false, ""));
     CHECK(out == R"({"body":"","delivery":{"exchange":"","routing_key":"q","redelivered":false}})");
+}
+
+TEST_CASE("originals are printed only for what JSON does not hold exactly") {
+    const auto originals = [](const table& headers, const char* id = "m") {
+        std::string out;
+        append_originals_member(out, {.headers = headers.view(), .message_id = id});
+        return out;
+    };
+    CHECK(originals({}, "\x80\x01") == R"(,"delivery":{"id_base64":"gAE="})");
+    CHECK(originals({{"n", std::uint8_t{7}}}) == R"(,"delivery":{"headers_base64":"AW5CBw=="})");
+    CHECK(originals({{"ö", array{"ö", std::int64_t{1}, -1, 0.5, true, nullptr, table{}}},
+                     {"x-death", timestamp{1}}})
+              .empty());
 }
 
 TEST_CASE("a task's line holds nothing that a terminal obeys") {

@@ -48,4 +48,15 @@ inline std::size_t character_size(std::string_view text) {
     return size;
 }
 
+inline bool is_utf8(std::string_view text) {
+    text.remove_prefix(plain_front(text).size());
+    while (!text.empty()) {
+        const std::size_t size = character_size(text);
+        if (size == 0)
+            return false;
+        text.remove_prefix(size);
+    }
+    return true;
+}
+
 } // namespace taskwire::tools

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 /// A worker does this for each task, so text is written in place; nlohmann-json, which builds a
@@ -40,16 +41,6 @@ class tail {
     std::size_t size_ = 0;
     std::array<char, 512> gathered_;
 };
-
-bool is_utf8(std::string_view text) {
-    while (!text.empty()) {
-        const std::size_t size = character_size(text);
-        if (size == 0)
-            return false;
-        text.remove_prefix(size);
-    }
-    return true;
-}
 
 /// For a character that is not plain ASCII. Terminals obey U+0080 to U+009F, too.
 void append_special(tail& out, std::string_view character) {
@@ -127,7 +118,39 @@ void append_body(tail& out, std::string_view body) {
     out << "\"";
 }
 
+/// Appends `,"NAME_base64":"…"` for each property that the other members do not hold exactly.
+void append_originals(tail& out, const spec::basic::properties& properties) {
+    const auto add = [&out](std::string_view name, std::string_view bytes) {
+        append_base64((out << ",\"" << name << original_suffix << "\":\"").flush(), bytes);
+        out << "\"";
+    };
+    const auto add_if_binary = [&add]<class Value>(const char* name,
+                                                   const std::optional<Value>& value) {
+        if constexpr (std::is_same_v<Value, std::string_view>)
+            if (value && !is_utf8(*value))
+                add(name, *value);
+    };
+    add_if_binary("id", properties.message_id);
+    visit_shown_properties(properties, add_if_binary);
+    if (!properties.headers || survives_json(*properties.headers))
+        return;
+    table kept;
+    for (const auto& [name, value] : *properties.headers)
+        if (!is_dropped_from_copies(name))
+            kept.append(name, value);
+    if (!survives_json(kept.view()))
+        add("headers", kept.view().bytes());
+}
+
 } // namespace
+
+void append_originals_member(std::string& out, const spec::basic::properties& properties) {
+    std::string members;
+    tail end(members);
+    append_originals(end, properties);
+    if (!end.flush().empty())
+        out.append(R"(,"delivery":{)").append(members, 1).append("}");
+}
 
 void append_body_member(std::string& out, std::string_view body) {
     tail end(out);
@@ -150,10 +173,11 @@ void append_task_line(std::string& out, const delivery& task) {
     append_value(end << R"(,"delivery":{"exchange":)", task.exchange());
     append_value(end << R"(,"routing_key":)", task.routing_key());
     if (task.redelivered())
-        end << R"(,"redelivered":true}})";
+        end << R"(,"redelivered":true)";
     else
-        end << R"(,"redelivered":false}})";
-    end.flush();
+        end << R"(,"redelivered":false)";
+    append_originals(end, properties);
+    (end << "}}").flush();
 }
 
 } // namespace taskwire::tools

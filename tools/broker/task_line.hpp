@@ -8,9 +8,18 @@
 /// A task as JSON, which `taskwire-producer --jsonl` reads; docs/json-lines.md has the fields.
 namespace taskwire::tools {
 
+/// If the member NAME cannot hold a property exactly, "delivery" has the original bytes under NAME
+/// with this suffix. They are inside "delivery" because a producer of 0.2.0 ignores that member,
+/// but refuses a line with an unknown one.
+inline constexpr std::string_view original_suffix = "_base64";
+
 /// Appends one object, without a newline and without control characters. The body stays byte for
-/// byte; in properties and headers what is not UTF-8 becomes U+FFFD.
+/// byte; in properties and headers what is not UTF-8 becomes U+FFFD, and "delivery" has the
+/// originals.
 void append_task_line(std::string& out, const delivery& task);
+
+/// Appends `,"delivery":{…}` with only those originals; nothing if none is needed.
+void append_originals_member(std::string& out, const spec::basic::properties& properties);
 
 /// Appends `"body":"…"`, or `"body_base64":"…"` if it is not UTF-8.
 void append_body_member(std::string& out, std::string_view body);

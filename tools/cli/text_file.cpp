@@ -10,6 +10,7 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::size_t text_file_size_max = std::size_t{1} << 20U;
+constexpr std::size_t sample_size = 4096; // of a text whose encoding is in question
 
 /// Windows ends a line by \r\n, old systems by \r.
 std::string with_plain_line_ends(std::string_view text) {
@@ -22,14 +23,35 @@ std::string with_plain_line_ends(std::string_view text) {
     return result;
 }
 
+/// True if the text starts with two Latin-1 characters in UTF-16, or its first newline is one.
+/// `low` is the offset of the low byte within a code unit.
+bool is_utf16(std::string_view text, std::size_t low) {
+    const auto is_latin1 = [text, low](std::size_t unit) {
+        const std::size_t at = 2 * unit;
+        return at + 2 <= text.size() && text[at + low] != '\0' && text[at + 1 - low] == '\0';
+    };
+    const std::size_t newline = text.find('\n');
+    return (is_latin1(0) && is_latin1(1)) ||
+           (newline != std::string_view::npos && newline % 2 == low && is_latin1(newline / 2));
+}
+
 } // namespace
+
+std::string_view detect_utf16(std::string_view text) {
+    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+        return "UTF-16";
+    text = text.substr(0, sample_size);
+    if (is_utf16(text, 0))
+        return "UTF-16LE";
+    return is_utf16(text, 1) ? "UTF-16BE" : "";
+}
 
 std::string read_text_file(const char* option, const std::string& path) {
     std::string content;
     if (const std::error_code fault = read_file(path, text_file_size_max, content))
         throw usage_error(fmt::format("{}: cannot read {}: {}", option, path, fault.message()),
                           exit_code::no_input);
-    if (has_utf16_mark(content))
+    if (!detect_utf16(content).empty())
         throw usage_error(fmt::format("{}: {} is in UTF-16; save it as UTF-8", option, path));
     if (content.starts_with(utf8_mark))
         content.erase(0, utf8_mark.size());

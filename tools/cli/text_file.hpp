@@ -8,9 +8,9 @@ namespace taskwire::tools {
 /// What some editors put before text in UTF-8: the byte order mark.
 inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 
-inline bool has_utf16_mark(std::string_view text) {
-    return text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff");
-}
+/// If the start of a text shows that it is UTF-16, the encoding's name for iconv: "UTF-16" with a
+/// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
+std::string_view detect_utf16(std::string_view text);
 
 /// The content of a small text file, however an editor has saved it: its lines end by \n, and the
 /// mark that some put before UTF-8 is gone. `option` names the file in messages.

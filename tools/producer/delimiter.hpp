@@ -1,12 +1,12 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 namespace taskwire::tools::producer {
 
-/// Parses the STRING of --delimiter. It knows the escapes of xargs: \n, \t, \\ and the like, \0 and
-/// other octal numbers, \xHH. A backslash alone is itself.
-/// *Errors*: returns what is wrong, "" if nothing is.
-std::string parse_delimiter(const std::string& text, std::string& out);
+/// Replaces the escapes of xargs in the STRING of --delimiter: \n, \t, \\ and the like, \0 and
+/// other octal numbers, \xHH. Any other backslash is literal.
+std::string unescape_delimiter(std::string_view text);
 
 } // namespace taskwire::tools::producer

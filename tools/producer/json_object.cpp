@@ -18,6 +18,10 @@ namespace {
 
 constexpr std::size_t member_count_max = 64; // far more than a task has
 
+/// Headers that fit a frame can be this much larger until their originals are restored: an array
+/// element of 2 bytes is read as one of 9.
+constexpr std::size_t header_growth_max = 5;
+
 /// Tells how far nlohmann-json has read, which its events do not.
 struct watched_iterator {
     using iterator_category = std::input_iterator_tag;
@@ -55,8 +59,8 @@ bool precedes_value(char each) {
 /// A handler for the events of nlohmann::json::sax_parse(). Each returns false to stop it.
 class object_splitter {
   public:
-    object_splitter(std::string_view line, json_object& out)
-        : line_(line), read_(line.data()), out_(out) {
+    object_splitter(std::string_view line, std::size_t frame_max, json_object& out)
+        : line_(line), read_(line.data()), frame_max_(frame_max), out_(out) {
         out_.clear();
     }
 
@@ -182,11 +186,22 @@ class object_splitter {
             return refuse(R"(a task is an object, such as {"body":"text"})");
         if (depth_ == 1)
             end_member(offset());
-        else if (!headers_.empty() && headers_.back().is_object)
-            headers_.back().fields.append(headers_.back().name, value);
-        else if (!headers_.empty())
-            headers_.back().values.append(value);
-        return true;
+        return headers_.empty() || append_to_headers(value);
+    }
+
+    bool append_to_headers(const table_value& value) {
+        level& open = headers_.back();
+        const std::string_view bytes = open.is_object
+                                           ? open.fields.append(open.name, value).view().bytes()
+                                           : open.values.append(value).view().bytes();
+        if (bytes.size() <= header_growth_max * frame_max_)
+            return true;
+        fault_ = {.at = out_.members.back().at,
+                  .text = fmt::format(R"("headers": must fit into one frame of {} bytes; put )"
+                                      R"(large data into "body")",
+                                      frame_max_),
+                  .is_too_large = true};
+        return false;
     }
 
     void end_member(std::size_t end) {
@@ -196,6 +211,7 @@ class object_splitter {
 
     std::string_view line_;
     const char* read_;
+    std::size_t frame_max_;
     json_object& out_;
     std::size_t depth_ = 0;
     std::size_t mark_ = 0; // where the last member's value begins; after it, where it ends
@@ -205,13 +221,14 @@ class object_splitter {
 
 } // namespace
 
-std::optional<line_fault> split_object(std::string_view line, json_object& out) {
-    if (object_splitter(line, out).split_common())
+std::optional<line_fault> split_object(std::string_view line, std::size_t frame_max,
+                                       json_object& out) {
+    if (object_splitter(line, frame_max, out).split_common())
         return std::nullopt;
     // The parser would take it for the end, and never see the rest.
     if (const std::size_t at = line.find('\0'); at != std::string_view::npos)
         return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
-    return object_splitter(line, out).split_any();
+    return object_splitter(line, frame_max, out).split_any();
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {

@@ -2,6 +2,7 @@
 
 #include <taskwire/table.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <forward_list>
 #include <optional>
@@ -15,6 +16,7 @@ namespace taskwire::tools::producer {
 struct line_fault {
     std::size_t at = 0; // bytes before the place
     std::string text;
+    bool is_too_large = false; // the line may be well-formed
 };
 
 /// A member of a JSON object. *Lifetimes*: it refers to the line, and to its json_object.
@@ -35,6 +37,12 @@ class json_object {
   public:
     std::vector<json_member> members;
 
+    /// The first member of that name; null if there is none.
+    json_member* find(std::string_view name) {
+        const auto found = std::ranges::find(members, name, &json_member::name);
+        return found == members.end() ? nullptr : &*found;
+    }
+
     /// The view lives until clear().
     std::string_view keep(std::string_view bytes) { return kept_.emplace_front(bytes); }
     table_view keep(table_view fields) { return table_view::of_validated(keep(fields.bytes())); }
@@ -48,8 +56,10 @@ class json_object {
 };
 
 /// Has `out` hold the members of the one object that a line is, with their places. It builds no
-/// tree and does not recurse, however deep the values are.
-std::optional<line_fault> split_object(std::string_view line, json_object& out);
+/// tree and does not recurse, however deep the values are. It stops early at headers that are far
+/// too large for a frame of `frame_max` bytes.
+std::optional<line_fault> split_object(std::string_view line, std::size_t frame_max,
+                                       json_object& out);
 
 /// The column of that byte, in characters and from 1.
 std::size_t column_of(std::string_view line, std::size_t at);

@@ -2,8 +2,10 @@
 
 #include <broker/base64.hpp>
 #include <broker/message_copy.hpp>
+#include <broker/task_line.hpp>
 #include <cli/nearest_name.hpp>
 #include <cli/option_value.hpp>
+#include <producer/original_values.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>
@@ -43,8 +45,8 @@ constexpr known_field known_fields[] = {
     {"delay", field_use::start},
     {"at", field_use::start},
     {"routing_key", field_use::key},
+    {"delivery"}, // see restore_originals()
     // What the worker prints about a task's past.
-    {"delivery"},
     {"user_id"},
     {"sent_at"},
     {"failed_at"},
@@ -54,6 +56,9 @@ constexpr known_field known_fields[] = {
     {"body_size"}};
 
 constexpr std::size_t shown_name_size_max = 60;
+
+/// The limit if the broker decides. RabbitMQ's default is 128 KiB.
+constexpr std::size_t frame_max_assumed = std::size_t{4} << 20U;
 
 std::string describe_unknown(std::string_view name) {
     std::vector<std::string> names;
@@ -88,21 +93,60 @@ std::string read_whole(std::string_view text, Number& out,
 
 } // namespace
 
+json_task_reader::json_task_reader(const producer_options& options, std::uint32_t frame_max)
+    : options_(options), frame_max_(frame_max != 0 ? frame_max : frame_max_assumed) {}
+
 std::optional<line_fault> json_task_reader::read(std::string_view line) {
     if (own_.has_any)
         own_ = {};
     has_body_ = false;
-    if (auto fault = split_object(line, object_))
+    if (auto fault = split_object(line, frame_max_, object_))
         return fault;
+    if (const json_member* const delivery = object_.find("delivery"))
+        if (const std::string fault = restore_originals(*delivery); !fault.empty())
+            return line_fault{delivery->at, fmt::format(R"("delivery": {})", fault)};
     for (json_member& each : object_.members) {
-        const bool is_first =
-            &*std::ranges::find(object_.members, each.name, &json_member::name) == &each;
+        const bool is_first = object_.find(each.name) == &each;
         if (const std::string fault = is_first ? read_member(each) : "comes twice"; !fault.empty())
             return line_fault{
                 each.at,
                 fmt::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
     }
     return check_whole();
+}
+
+/// Everything else in "delivery" is ignored, whatever its form.
+std::string json_task_reader::restore_originals(const json_member& delivery) {
+    if (!delivery.is_object() || split_object(delivery.source, frame_max_, delivery_))
+        return {};
+    for (const json_member& original : delivery_.members) {
+        if (!original.name.ends_with(original_suffix) || original.source == "null")
+            continue;
+        const auto name = original.name.substr(0, original.name.size() - original_suffix.size());
+        if (json_member* const member = object_.find(name))
+            if (const std::string fault = restore_original(*member, original); !fault.empty())
+                return fmt::format(R"("{}" {})", original.name.substr(0, shown_name_size_max),
+                                   fault);
+    }
+    return {};
+}
+
+std::string json_task_reader::restore_original(json_member& member, const json_member& original) {
+    std::string bytes;
+    if (!original.is_string() || !decode_base64(std::string(original.text), bytes))
+        return "must be a string in base64";
+    if (bytes.size() > frame_max_)
+        return fmt::format("must fit into one frame of {} bytes", frame_max_);
+    if (member.name != "headers") {
+        if (member.is_string() && member.text == printed_text(bytes))
+            member.text = object_.keep(bytes);
+        return {};
+    }
+    table_view fields;
+    if (table_view::parse(bytes, table_depth_max_default, fields))
+        return "must be an AMQP field table";
+    member.fields = object_.keep(restore_fields(member.fields, fields).view());
+    return {};
 }
 
 std::string json_task_reader::read_member(json_member& member) {

@@ -5,6 +5,8 @@
 
 #include <taskwire/spec.gen.hpp>
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,7 +26,8 @@ struct own_settings {
 /// until the next line.
 class json_task_reader {
   public:
-    explicit json_task_reader(const producer_options& options) : options_(options) {}
+    /// `frame_max` is the connection's option: bytes, or 0 if the broker decides.
+    explicit json_task_reader(const producer_options& options, std::uint32_t frame_max = 0);
 
     /// Nothing if the line is a task.
     std::optional<line_fault> read(std::string_view line);
@@ -34,6 +37,8 @@ class json_task_reader {
 
   private:
     // Each returns what is wrong, "" if nothing is.
+    std::string restore_originals(const json_member& delivery);
+    std::string restore_original(json_member& member, const json_member& original);
     std::string read_member(json_member& member);
     std::string read_body(const json_member& member);
     std::string read_headers(const json_member& member);
@@ -43,8 +48,10 @@ class json_task_reader {
     std::optional<line_fault> check_whole() const;
 
     const producer_options& options_;
+    std::size_t frame_max_;
     json_object object_;
-    std::string decoded_; // from base64
+    json_object delivery_; // the member of that name
+    std::string decoded_;  // from base64
     std::string_view body_;
     bool has_body_ = false;
     std::size_t timed_at_ = 0; // the place of the last field with a time

@@ -34,6 +34,7 @@ Publishes tasks to RabbitMQ and waits until the broker has confirmed each of the
 examples:
   taskwire-producer mails '{"to": "ann@example.org"}'     one task
   seq 1000 | taskwire-producer --create numbers           one task a line; create the queue
+  taskwire-producer --create mails                        on a terminal: only create the queue
   find . -name '*.jpg' -print0 | taskwire-producer -0 images
   taskwire-producer images -f *.jpg                       the files' contents
   taskwire-producer --delay 10m mails "$reminder"         not before ten minutes have passed
@@ -72,7 +73,7 @@ option_group input_options(producer_options& out, raw_options& raw) {
         "Tasks",
         {{"-l,--lines", takes::nothing(raw.lines), "each line of stdin is one task (default)"},
          {"-0,--null", takes::nothing(raw.null), "stdin holds tasks that end in NUL"},
-         {"-d,--delimiter", takes::parsed("STRING", raw.delimiter, parse_delimiter),
+         {"-d,--delimiter", takes::text("STRING", raw.delimiter),
           "stdin holds tasks that end in STRING, such as ';' or '\\0'; escapes are those of xargs"},
          {"-w,--whole", takes::nothing(raw.whole), "all of stdin is one task"},
          {"--jsonl", takes::nothing(out.jsonl),
@@ -170,7 +171,7 @@ void check_framing(const command_line& line, const raw_options& raw, producer_op
         out.records.cut = framing::whole;
     if (delimited) {
         out.records.cut = framing::delimiter;
-        out.records.delimiter = raw.delimiter;
+        out.records.delimiter = unescape_delimiter(raw.delimiter);
     }
 }
 
@@ -210,11 +211,13 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
             check_work_queue_name(out.queue);
         operands.erase(operands.begin());
     }
+    const bool names_stdin = operands == std::vector<std::string>{"-"} && !line.ends_with_literal;
+    out.may_only_create = line.typed.contains("--create") && out.shared.create && operands.empty();
     if (!raw.files.empty()) {
         out.input = input_kind::files;
         out.files = raw.files;
         out.files.insert(out.files.end(), operands.begin(), operands.end());
-    } else if (!operands.empty() && operands != std::vector<std::string>{"-"}) { // - is stdin
+    } else if (!operands.empty() && !names_stdin) {
         out.input = input_kind::bodies;
         out.bodies = std::move(operands);
     }

@@ -47,6 +47,9 @@ struct producer_options {
     std::vector<std::string> files;
     record_options records;
     bool jsonl = false; // each record is a JSON object that describes a task
+    /// --create is an argument, and no BODY or `-` is: with a terminal as stdin, the producer
+    /// creates the queue and exits.
+    bool may_only_create = false;
     id_choice id = id_choice::uuid;
 
     task_properties properties;

@@ -37,7 +37,7 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       progress_(strand_, says),
       watch_(strand_, says, context_, options.shared.reconnect.value_or(reconnect_default)),
       properties_(options.properties),
-      json_(options),
+      json_(options, to.protocol.frame_max),
       tracker_([this](const tracked_task& task, task_fate fate) { on_settled(task, fate); }),
       doubtful_(strand_, watch_, options.queue,
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
@@ -221,25 +221,41 @@ asio::awaitable<void> producer::publish_stdin() {
     std::vector<record> batch;
     while (!is_stopped()) {
         const std::size_t size = co_await read_stdin(chunk);
-        if (size > 0) {
-            splitter.feed({chunk.data(), size});
-        } else if (!is_stopped()) {
+        const bool is_at_end = size == 0 && !is_stopped();
+        if (is_at_end)
             splitter.finish();
-            is_stdin_read_ = true;
-        }
-        if (splitter.is_utf16()) {
-            fail({"stdin is UTF-16 text", "iconv -f UTF-16 -t UTF-8 FILE | taskwire-producer …",
+        else
+            splitter.feed({chunk.data(), size});
+        if (const auto fault = splitter.check_text()) {
+            fail({fault->problem,
+                  fmt::format(
+                      R"({} < FILE | taskwire-producer …; for binary data use -w or -d '\n')",
+                      fault->converter),
                   exit_code::usage});
             co_return stop();
         }
+        is_stdin_read_ = is_at_end;
         batch.clear();
         while (const auto found = splitter.next())
             batch.push_back(*found);
+        warn_about_lines(batch);
         rejects_.hold(batch);
         co_await publish_records(batch);
         if (size == 0 && !is_stopped()) {
             input_ = input_state::finished;
             co_return;
+        }
+    }
+}
+
+/// Only about the first such line. With --jsonl, the parser reports these bytes.
+void producer::warn_about_lines(std::span<const record> batch) {
+    if (options_.records.cut != framing::lines || options_.jsonl || has_line_warning_)
+        return;
+    for (const record& each : batch) {
+        if (const std::string_view warning = line_warning(each.body); !warning.empty()) {
+            has_line_warning_ = true;
+            return says_.warning(fmt::format("line {} {}", each.line, warning));
         }
     }
 }

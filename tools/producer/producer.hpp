@@ -67,6 +67,7 @@ class producer {
     asio::awaitable<void> publish_bodies();
     asio::awaitable<void> publish_files();
     asio::awaitable<void> publish_stdin();
+    void warn_about_lines(std::span<const record> batch);
     asio::awaitable<void> publish_records(std::span<const record> batch);
     asio::awaitable<void> reject_piece(const record& piece);
     asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
@@ -159,6 +160,7 @@ class producer {
     bool is_stdin_read_ = false; // to its end
     bool output_failed_ = false;
     bool has_bad_lines_ = false;
+    bool has_line_warning_ = false;
     bool blocked_ = false;
     bool overdue_ = false; // a task that was given up still fills the library's window
     int second_signal_ = 0;

@@ -60,7 +60,7 @@ void producer::refuse(std::string_view text, tracked_task task) {
 }
 
 void producer::refuse_line(std::string_view line, const line_fault& fault, tracked_task task) {
-    has_bad_lines_ = true;
+    has_bad_lines_ = has_bad_lines_ || !fault.is_too_large;
     complain(
         fmt::format("line {}, column {}: {}", task.line, column_of(line, fault.at), fault.text));
     settle_unsubmitted(std::move(task), task_fate::refused);

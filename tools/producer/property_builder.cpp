@@ -82,8 +82,12 @@ const spec::basic::properties& property_builder::overlay(const spec::basic::prop
         overlaid_.headers = own.headers;
     if (own.headers && result_.headers) {
         overlaid_headers_ = table(*own.headers);
+        own_names_.clear();
+        for (const field& each : *own.headers)
+            own_names_.push_back(each.name);
+        std::ranges::sort(own_names_);
         for (const auto& [name, value] : *result_.headers)
-            if (!own.headers->find(name))
+            if (!std::ranges::binary_search(own_names_, name))
                 overlaid_headers_.append(name, value);
         overlaid_.headers = overlaid_headers_.view();
     }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 namespace taskwire::tools::producer {
 
@@ -34,6 +35,7 @@ class property_builder {
     table headers_;
     table own_headers_; // of one task
     spec::basic::properties result_;
+    std::vector<std::string_view> own_names_; // for overlay(), which reuses its memory
     table overlaid_headers_;
     spec::basic::properties overlaid_;
 };

@@ -1,5 +1,8 @@
 #include <producer/results.hpp>
 
+#include <broker/base64.hpp>
+#include <broker/json_text.hpp>
+
 #include <taskwire/printable.hpp>
 
 #include <nlohmann/json.hpp>
@@ -18,6 +21,11 @@ std::string print_line(print_choice choice, const tracked_task& task) {
     else
         line["file"] = task.file;
     line["id"] = task.id;
+    if (!is_utf8(task.id)) {
+        std::string bytes;
+        append_base64(bytes, task.id);
+        line["id_base64"] = bytes;
+    }
     line["size"] = task.size;
     // A file's name need not be UTF-8.
     return line.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";

@@ -50,12 +50,20 @@ int run(const std::vector<std::string>& arguments) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    if (options.input == input_kind::standard_input && ::isatty(STDIN_FILENO) == 1)
+    const bool is_terminal =
+        options.input == input_kind::standard_input && ::isatty(STDIN_FILENO) == 1;
+    if (is_terminal && !options.may_only_create)
         return show_short_help();
+    if (is_terminal) {
+        options.input = input_kind::bodies; // there are none
+        options.rejects.clear();            // a run without tasks would empty that file
+    }
     check_standard_descriptors(options);
     const connect_options to = resolve(options.shared, tool);
     check_files(options);
     console out(tool, options.shared, to);
+    if (is_terminal)
+        out.says.info("stdin is a terminal, so no tasks are read");
     return producer(out.io, options, to, out.says).run();
 }
 

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <taskwire/table.hpp>
+
+#include <string>
+#include <string_view>
+
+/// JSON cannot hold bytes that are not UTF-8, nor AMQP's field types, so the worker's lines carry
+/// the originals as well. An original replaces a value only while that value is still what the
+/// worker printed for it: whatever a filter such as jq has changed or removed stays so.
+namespace taskwire::tools::producer {
+
+/// The text that the worker prints for these bytes: U+FFFD replaces what is not UTF-8.
+std::string printed_text(std::string_view bytes);
+
+/// The fields that were `read` from JSON, with the original in place of each unchanged name and
+/// value, at any depth.
+table restore_fields(table_view read, table_view originals);
+
+} // namespace taskwire::tools::producer
