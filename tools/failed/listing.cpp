@@ -108,6 +108,7 @@ void append_whole_task(std::string& out, const delivery& task) {
     out += dump(details_of(task));
     out.back() = ','; // the object goes on
     append_body_member(out, task.body());
+    append_originals_member(out, task.properties());
     out += "}\n";
 }
 
