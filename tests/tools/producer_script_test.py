@@ -115,11 +115,11 @@ class JsonLines(ScriptCase):
         self.assertNotIn("task-attempt", task.headers)
 
     def test_binary_properties_and_header_types_survive_a_round_trip(self):
-        def worker(*arguments, expect=0):
-            return self.tool(worker_support.WORKER, *arguments, expect=expect)[0]
+        def worker(*arguments):
+            return self.tool(worker_support.WORKER, *arguments)[0]
 
         def through_the_failed_queue():
-            worker("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
+            self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
             return worker("failed", self.queue, "ls", "--json", "--body")
         headers = {"raw": b"\xff\x00", "text": b"bytes", b"\x80name": "value", "price": decimal.Decimal("1.5"),
                    "deep": {"at": [datetime.datetime(2020, 7, 1, 12)]}}
