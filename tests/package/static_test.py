@@ -30,6 +30,7 @@ init = 0
 [ssl]
 system_default = tls
 [tls]
+CipherString = DEFAULT
 """
 
 
