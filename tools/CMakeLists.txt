@@ -63,7 +63,7 @@ target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJEC
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp message_copy.cpp
         message_id.cpp queue_plan.cpp queues.cpp retry_delays.cpp table_json.cpp work_queue_name.cpp
-        base64.cpp task_line.cpp
+        base64.cpp file_name.cpp task_line.cpp
     USES taskwire_tools_cli taskwire_tools_desk nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # The tools without main(), for their tests. No tool sees another.
@@ -75,7 +75,7 @@ taskwire_add_room(producer
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
-        event_json.cpp event_text.cpp file_name.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
+        event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
         statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
         task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp

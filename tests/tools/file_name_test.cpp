@@ -1,4 +1,4 @@
-#include <worker/file_name.hpp>
+#include <broker/file_name.hpp>
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 
 using namespace std::string_literals;
-using taskwire::tools::worker::file_name_of;
+using taskwire::tools::file_name_of;
 
 TEST_CASE("an id as the name of a file") {
     CHECK(file_name_of("0197a1b2-7c3d.tar_Z") == "0197a1b2-7c3d.tar_Z");

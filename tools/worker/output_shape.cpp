@@ -1,6 +1,6 @@
 #include <worker/output_shape.hpp>
 
-#include <worker/file_name.hpp>
+#include <broker/file_name.hpp>
 
 #include <fmt/format.h>
 
@@ -10,11 +10,8 @@
 namespace taskwire::tools::worker {
 
 std::string tag_of(std::string_view id, std::size_t slot, bool has_color) {
-    constexpr std::size_t width = 8;
     constexpr std::array colors{36, 32, 35, 94, 96, 92, 95}; // red and yellow are for messages
-    const std::string name = file_name_of(id);
-    const std::string tag =
-        fmt::format("{:>{}} |", name.substr(name.size() - std::min(name.size(), width)), width);
+    const std::string tag = fmt::format("{:>{}} |", output_tag_of(id), output_tag_size_max);
     return has_color ? fmt::format("\x1b[{}m{}\x1b[0m ", colors[slot % colors.size()], tag)
                      : tag + " ";
 }

@@ -1,6 +1,6 @@
 #include <worker/task_environment.hpp>
 
-#include <worker/file_name.hpp>
+#include <broker/file_name.hpp>
 
 #include <fmt/format.h>
 

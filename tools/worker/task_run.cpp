@@ -1,8 +1,8 @@
 #include <worker/task_run.hpp>
 
+#include <broker/file_name.hpp>
 #include <process/descendants.hpp>
 #include <process/environment.hpp>
-#include <worker/file_name.hpp>
 #include <worker/metadata.hpp>
 #include <worker/substitution.hpp>
 #include <worker/task.hpp>

@@ -1,10 +1,12 @@
-#include <worker/file_name.hpp>
+#include <broker/file_name.hpp>
 
 #include <broker/message_id.hpp>
 
 #include <fmt/format.h>
 
-namespace taskwire::tools::worker {
+#include <algorithm>
+
+namespace taskwire::tools {
 
 namespace {
 
@@ -32,4 +34,9 @@ std::string file_name_of(std::string_view id) {
     return name.substr(0, whole_size_max - digest.size()) + "-" + digest;
 }
 
-} // namespace taskwire::tools::worker
+std::string output_tag_of(std::string_view id) {
+    const std::string name = file_name_of(id);
+    return name.substr(name.size() - std::min(name.size(), output_tag_size_max));
+}
+
+} // namespace taskwire::tools
