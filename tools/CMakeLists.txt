@@ -86,7 +86,7 @@ taskwire_add_room(check
     USES taskwire_tools_cli taskwire_tools_health)
 taskwire_add_room(failed
     SOURCES copies.cpp failed_task.cpp inspection.cpp listing.cpp options.cpp queue_reader.cpp
-        result.cpp returner.cpp run.cpp selection.cpp
+        result.cpp returner.cpp run.cpp run_marks.cpp selection.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp options.cpp run.cpp unused_rungs.cpp

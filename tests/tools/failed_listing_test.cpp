@@ -34,16 +34,29 @@ TEST_SUITE("failed listing") {
                                              .error = "exit status 3: \x1b[2J",
                                              .attempts = 12,
                                              .exit_status = 3,
-                                             .body_size = 2048},
+                                             .body_size = 2048,
+                                             .body_start = "to: ann"},
                                             {.id = "abc", .body_size = 1}};
-        CHECK(table_of(tasks) == "ID        FAILED  TRIES  EXIT    SIZE  ERROR\n"
-                                 "01234567  -          12     3   2 KiB  exit status 3: ?[2J\n"
-                                 "abc       -           -     -  1 byte\n");
+        CHECK(table_of(tasks) ==
+              "ID        FAILED  TRIES  EXIT    SIZE  BODY     ERROR\n"
+              "01234567  -          12     3   2 KiB  to: ann  exit status 3: ?[2J\n"
+              "abc       -           -     -  1 byte\n");
     }
 
     TEST_CASE("a terminal's width cuts lines, but no character") {
         const std::deque<failed_task> tasks{{.id = "a", .error = "\xc3\xa4\xc3\xb6\xc3\xbc"}};
-        CHECK(table_of(tasks, 36).ends_with("  \xc3\xa4\xc3\xb6\n"));
+        CHECK(table_of(tasks, 42).ends_with("  \xc3\xa4\xc3\xb6\n"));
+    }
+
+    TEST_CASE("on a terminal the body leaves most of the room to the error") {
+        const std::deque<failed_task> tasks{
+            {.id = "a", .error = std::string(80, 'e'), .body_start = std::string(32, 'b')}};
+        const auto line_end = [](std::size_t body, std::size_t error) {
+            return "bytes  " + std::string(body, 'b') + "  " + std::string(error, 'e') + "\n";
+        };
+        CHECK(table_of(tasks, 0).ends_with(line_end(32, 80)));
+        CHECK(table_of(tasks, 79).ends_with(line_end(15, 28)));
+        CHECK(table_of(tasks, 46).ends_with(line_end(8, 2)));
     }
 
     TEST_CASE("a reader that has gone gets no more") {
@@ -82,6 +95,23 @@ TEST_SUITE("failed result") {
         options.count_max = 2;
         CHECK(render_summary(result, options) ==
               "2 of 1 200 tasks in mails.failed; --limit 0 lists all");
+    }
+
+    TEST_CASE("hints name a few other queues, and count the rest") {
+        inspection_result result;
+        auto options = asked_to(action::list);
+        options.queue = "mails";
+        CHECK(render_hints(result, options).empty());
+        result.skipped = {{"-a", 1}, {"b", 2}, {"c", 1}, {"d", 1}, {"e", 1}, {"f", 3}, {"g", 4}};
+        result.present = 13;
+        result.waiting = 2;
+        const auto hints = render_hints(result, options);
+        REQUIRE(hints.size() == 7);
+        CHECK(hints[0] == "skipped 1 task of queue '-a'; see: taskwire-worker failed "
+                          "--failed-queue=mails.failed -- -a");
+        CHECK(hints[5] == "skipped 7 tasks of other queues");
+        CHECK(hints[6] == "2 tasks of 'mails' are still waiting for a retry or a delayed start");
+        CHECK(render_summary(result, options) == "0 of 13 tasks in mails.failed");
     }
 
     TEST_CASE("the exit status tells the worst") {

@@ -60,8 +60,8 @@ TEST_SUITE("failed selection") {
 
     TEST_CASE("a beginning of several ids means none of them") {
         id_finder finder({"abcd"});
-        CHECK(finder.look("abcd1") == match::beginning);
-        CHECK(finder.look("abcd1") == match::beginning);
+        CHECK(finder.look("abcd1") == match::part);
+        CHECK(finder.look("abcd1") == match::part);
         CHECK(finder.is_meant("abcd1"));
         CHECK(finder.look("abcd2") == match::none);
         CHECK_FALSE(finder.is_meant("abcd1"));
@@ -71,7 +71,7 @@ TEST_SUITE("failed selection") {
 
     TEST_CASE("a whole id wins over longer ones that begin with it") {
         id_finder finder({"abcd"});
-        CHECK(finder.look("abcd1") == match::beginning);
+        CHECK(finder.look("abcd1") == match::part);
         CHECK(finder.look("abcd") == match::whole);
         CHECK(finder.look("abcd2") == match::none);
         CHECK_FALSE(finder.is_meant("abcd1"));
@@ -84,6 +84,18 @@ TEST_SUITE("failed selection") {
         CHECK(finder.look("12345") == match::none);
         CHECK(finder.look("1") == match::whole);
         CHECK(finder.missing() == names{"abc"});
+    }
+
+    TEST_CASE("the tag of a task's output names it, unless it fits another id too") {
+        id_finder finder({"2e49bf01", "20c%2Fd", "12345678", "9bf01"});
+        CHECK(finder.look("01a29e37-5d3d-7ff7-828d-068b2e49bf01") == match::part);
+        CHECK(finder.look("a b c/d") == match::none); // its tag is %20c%2Fd
+        CHECK(finder.look("20c/d") == match::part);
+        CHECK(finder.look("x-12345678") == match::part);
+        CHECK(finder.look("12345678-x") == match::none);
+        CHECK(finder.is_meant("01a29e37-5d3d-7ff7-828d-068b2e49bf01"));
+        CHECK(finder.ambiguous() == names{"12345678"});
+        CHECK(finder.missing() == names{"9bf01"});
     }
 
     TEST_CASE("ids are cut where all differ") {

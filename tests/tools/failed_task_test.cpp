@@ -2,6 +2,7 @@
 
 #include <failed/copies.hpp>
 #include <failed/failed_task.hpp>
+#include <failed/run_marks.hpp>
 
 #include <doctest/doctest.h>
 
@@ -70,9 +71,49 @@ TEST_SUITE("failed task") {
     }
 
     TEST_CASE("several queues may share a failed queue") {
-        CHECK(belongs_to(delivered(notes()), "mails"));
-        CHECK_FALSE(belongs_to(delivered(notes()), "images"));
-        CHECK(belongs_to(delivered(table{}), "images"));
+        CHECK(source_queue_of(delivered(notes())) == "mails");
+        CHECK(source_queue_of(delivered(table{})).empty());
+    }
+
+    TEST_CASE("the start of a body is one printable line of whole characters") {
+        const auto start = [](const std::string& body) {
+            return describe(delivered(table{}, false, body)).body_start;
+        };
+        CHECK(start("").empty());
+        CHECK(start("a\tb\nc\x1b[2J\xff\r\n") == "a b c?[2J?");
+        CHECK(start(std::string(40, 'x')) == std::string(32, 'x'));
+        CHECK(start(std::string(31, 'x') + "\xc3\xa4") == std::string(31, 'x'));
+    }
+
+    TEST_CASE("details have the timestamp as the producer reads it, and as a date if it is one") {
+        spec::basic::properties properties;
+        properties.timestamp = 1'700'000'000;
+        auto details = details_of(delivered_with(properties));
+        CHECK(details.at("timestamp") == 1'700'000'000);
+        CHECK(details.at("sent_at") == "2023-11-14T22:13:20Z");
+        properties.timestamp = 1'700'000'000'000'000'000;
+        details = details_of(delivered_with(properties));
+        CHECK(details.at("timestamp") == *properties.timestamp);
+        CHECK_FALSE(details.contains("sent_at"));
+    }
+
+    TEST_CASE("a run recognizes the tasks that it has published") {
+        using origin = run_marks::origin;
+        const run_marks ours;
+        const run_marks theirs;
+        table headers = notes();
+        theirs.mark_kept(headers);
+        CHECK(ours.origin_of(headers.view()) == origin::unseen);
+        ours.mark_retried(headers);
+        CHECK(ours.origin_of(headers.view()) == origin::retried);
+        ours.mark_kept(headers);
+        CHECK(ours.origin_of(headers.view()) == origin::kept);
+        theirs.mark_kept(headers);
+        CHECK(ours.origin_of(headers.view()) == origin::recopied);
+        const std::size_t size = headers.view().bytes().size();
+        theirs.mark_kept(headers);
+        CHECK(headers.view().bytes().size() == size);
+        CHECK(details_of(delivered(headers)) == details_of(delivered(notes())));
     }
 
     TEST_CASE("JSON for programs") {
@@ -99,7 +140,7 @@ TEST_SUITE("failed task") {
     TEST_CASE("a copy that stays tells the same") {
         for (const table& headers : {notes(), deaths()}) {
             const delivery before = delivered(headers);
-            const message_copy copy = copy_to_keep(before, "new-id", "guest");
+            const message_copy copy = copy_to_keep(before, "guest");
             CHECK(to_json(describe(delivered_with(copy.properties()))) ==
                   to_json(describe(before)));
         }

@@ -68,9 +68,9 @@ class Looking(FailedCase):
                   "echo no paper >&2; exit ${#TASK_ID}", expect=1)
         out, err = self.run_failed()
         headings, first, second = out.decode().splitlines()
-        self.assertEqual(headings.split(), ["ID", "FAILED", "TRIES", "EXIT", "SIZE", "ERROR"])
+        self.assertEqual(headings.split(), ["ID", "FAILED", "TRIES", "EXIT", "SIZE", "BODY", "ERROR"])
         self.assertRegex(first, r"^first-1 +\d{4}-\d\d-\d\d \d\d:\d\d:\d\d +1 +7  6 bytes  "
-                                r"exit status 7: no paper$")
+                                r"\?body  exit status 7: no paper$")
         self.assertRegex(second, "^second-2 ")
         self.assertIn(f"2 of 2 tasks in {self.failed}", err)
         task = self.listed()[1]
@@ -102,8 +102,48 @@ class Looking(FailedCase):
                                (["--exit", "4"], ""),
                                (["--exit", "143", "--limit", "1"], "c"),
                                (["--exit", "3", "--limit", "1"], "a"),
-                               (["--limit", "1"], "a")):  # last: RabbitMQ 4.3 puts it behind the others
+                               (["--limit", "1"], "a")):
             self.assertEqual("".join(task["id"] for task in self.listed(*arguments)), ids)
+
+    def test_a_task_is_found_by_the_tag_of_its_output(self):
+        self.given(b"first", message_id="01a29e37-5d3d-7ff7-828d-068b382e49bf")
+        self.publish(b"second", message_id="report for a/b")
+        out, _ = self.work("--exit-when-empty", "--retry", "none", "--output", "tag", self.queue,
+                           "--shell", "echo; false", expect=1)
+        tags = [line.split()[0] for line in out.decode().splitlines()]
+        self.assertEqual([self.run_failed("show", tag, "--body")[0] for tag in tags],
+                         [b"first", b"second"])
+        self.assertEqual(self.run_failed("retry", *tags)[1], "2 retried\n")
+
+    def test_it_reports_the_tasks_of_other_queues_that_it_skips(self):
+        self.declare_failed()
+        self.publish_failed(2, **{"task-queue": "other"})
+        hint = ("taskwire-worker: skipped 2 tasks of queue 'other'; see: taskwire-worker failed "
+                f"--failed-queue={self.failed} other\n")
+        self.assertEqual(self.run_failed("ls"), (b"", f"{hint}0 of 2 tasks in {self.failed}\n"))
+        self.assertEqual(self.run_failed("retry", "all")[1], f"{hint}0 retried\n")
+        self.assertIn(hint, self.run_failed("show", "00000001", expect=1)[1])
+        self.assertEqual(self.count(self.failed), 2)
+
+    def test_it_counts_the_tasks_that_wait_for_a_retry_when_it_finds_none(self):
+        self.declare_failed()
+        for time_ms in (600_000, 420_000):
+            self.channel.queue_declare(self.rung(time_ms), durable=True,
+                                       arguments=self.rung_arguments(time_ms))
+            self.addCleanup(self.channel.queue_delete, self.rung(time_ms))
+            self.channel.basic_publish("", self.rung(time_ms), b"")
+        self.assertIn(f"1 task of '{self.queue}' is still waiting for a retry", self.run_failed()[1])
+        self.assertIn(f"2 tasks of '{self.queue}' are still waiting",
+                      self.run_failed("show", "some-id", "--retry", "7m", expect=1)[1])
+        self.publish_failed(1)
+        self.assertNotIn("waiting", self.run_failed()[1])
+
+    def test_a_task_that_is_fed_in_again_keeps_its_timestamp(self):
+        self.declare_failed()
+        self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(timestamp=1_700_000_000))
+        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", self.queue],
+                       input=self.run_failed("ls", "--json", "--body")[0], timeout=PATIENCE_S, check=True)
+        self.assertEqual(self.take()[1].timestamp, 1_700_000_000)
 
     def test_it_never_costs_a_task(self):
         """From RabbitMQ 4.0 on this is every quorum queue's limit, unless it has another."""
@@ -156,6 +196,9 @@ class Looking(FailedCase):
         self.assertEqual(task["error"], f"the broker gave it up in '{self.queue}': expired")
         self.assertRegex(task["id"], "^[0-9a-f]{64}$")
         self.assertIsNotNone(task["failed_at"])
+        self.assertEqual(self.listed(), [task])
+        if self.version >= (4, 3):  # a requeue is free there, and a copy would lose the header
+            self.assertIn("x-death", self.take(self.failed)[1].headers)
 
     def test_what_another_reader_holds_is_told(self):
         self.declare_failed()
@@ -216,6 +259,109 @@ class Looking(FailedCase):
         self.until_count(count, self.failed)
 
 
+class EachTaskOnce(FailedCase):
+    """With more tasks than a run holds at a time."""
+
+    def fill(self, *groups):
+        """A group is a number of tasks and their priority. Returns the ids of each group."""
+        ids = [[f"{index}-{number:05}-task" for number in range(count)]
+               for index, (count, _) in enumerate(groups)]
+        lines = [json.dumps({"body": "", "id": each, "priority": priority})
+                 for names, (_, priority) in zip(ids, groups) for each in names]
+        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--jsonl", self.failed],
+                       input="\n".join(lines), text=True, timeout=PATIENCE_S, check=True)
+        return ids
+
+    def declare_with_priorities(self):
+        """Quorum queues have priorities from RabbitMQ 4.0 on."""
+        if self.version >= (4, 0):
+            self.declare_failed()
+        else:
+            self.declare()
+            self.channel.queue_declare(self.failed, durable=True, arguments={"x-max-priority": 9})
+
+    def listed_ids(self, *arguments):
+        return [task["id"] for task in self.listed("--limit", "0", *arguments)]
+
+    def check_two_lists(self, *groups):
+        self.declare_with_priorities()
+        ids = self.fill(*groups)
+        for _ in range(2):
+            # A stable sort by group: the order within each priority has to stay.
+            self.assertEqual(sorted(self.listed_ids(), key=lambda each: each[0]), sum(ids, []))
+        self.until_count(sum(map(len, ids)), self.failed)
+
+    def test_with_a_few_of_high_priority(self):
+        self.check_two_lists((1000, None), (200, 9))
+
+    def test_with_more_of_high_priority_than_it_holds(self):
+        self.check_two_lists((1, 1), (1000, 9))
+
+    def test_what_fails_again_with_a_high_priority_is_retried_once(self):
+        self.declare_with_priorities()
+        self.fill((2000, None), (50, 9))
+        self.channel.queue_delete(self.queue)  # this one fails all tasks at once
+        self.channel.queue_declare(self.queue, durable=True, arguments={
+            "x-dead-letter-exchange": "", "x-dead-letter-routing-key": self.failed, "x-message-ttl": 0})
+        self.assertEqual(self.run_failed("retry", "all")[1], "2050 retried\n")
+        self.until_count(2050, self.failed)
+        self.assertEqual(len(self.listed_ids("--error", "expired")), 2050)
+
+    def list_and_meanwhile(self, count, interfere):
+        """Suspends `ls` once it reads. Returns its exit status and the ids."""
+        process = subprocess.Popen(self.failed_command("ls", "-q", "--json", "--limit", "0"),
+                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
+        self.addCleanup(self.end, process)
+        until(lambda: self.count(self.failed) < count or select.select([process.stdout], [], [], 0)[0],
+              "it to read")
+        process.send_signal(signal.SIGSTOP)
+        interfere()
+        process.send_signal(signal.SIGCONT)
+        out, _ = process.communicate(timeout=PATIENCE_S)
+        return process.returncode, [json.loads(line)["id"] for line in out.splitlines()]
+
+    def test_a_new_task_of_high_priority_displaces_none(self):
+        self.declare_with_priorities()
+        ids, = self.fill((2000, None))
+        later = datetime.datetime.fromtimestamp(time.time() + PATIENCE_S, datetime.timezone.utc)
+        new = pika.BasicProperties(message_id="new", priority=9, headers={"task-failed-at": later})
+        status, listed = self.list_and_meanwhile(
+            2000, lambda: self.channel.basic_publish("", self.failed, b"", new))
+        self.assertEqual((status, [each for each in listed if each != "new"]), (0, ids))
+
+    def test_its_copies_do_not_pass_for_tasks_that_somebody_has_taken(self):
+        self.declare_failed()
+        ids, = self.fill((2000, None))
+        status, listed = self.list_and_meanwhile(2000, lambda: self.take(self.failed))
+        self.assertEqual(len(listed), len(set(listed)))
+        self.assertEqual(status, 0 if listed == ids else 75)
+        self.until_count(1999, self.failed)
+
+    def test_reading_a_part_keeps_the_order(self):
+        self.declare_failed()
+        ids, = self.fill((1200, None))
+        self.assertEqual([task["id"] for task in self.listed("--limit", "5")], ids[:5])
+        self.run_failed("show", ids[7])
+        self.run_failed("show", ids[9][:8])
+        self.assertEqual(self.listed_ids(), ids)
+
+    def test_it_needs_few_channels(self):
+        self.declare_failed()
+        self.fill_failed(6000, 16)  # eight pages, each read on a channel of its own
+        self.broker += "?channel_max=5"
+        self.assertEqual(self.run_failed("rm", "all", "--yes")[1], "6000 deleted\n")
+
+    def test_a_delayed_retry_policy_hides_no_task(self):
+        if self.version < (4, 3):
+            self.skipTest("RabbitMQ has delayed retries from 4.3 on")
+        self.declare_failed(**{"x-delayed-retry-type": "all", "x-delayed-retry-min": 600_000})
+        self.publish_failed(3)
+        self.assertEqual(len(self.listed()), 3)
+        self.assertEqual(self.run_failed("retry", "all")[1], "3 retried\n")
+        self.publish_failed(1, **{"x-death": [{"queue": "q", "reason": "rejected"}]})  # is requeued
+        self.assertIn("delayed-retry-type hides them", self.run_failed("ls")[1])
+
+
 class Retrying(FailedCase):
     def test_a_task_is_new_again_and_knows_its_past(self):
         self.given(b"task", message_id="m-1")
@@ -258,7 +404,7 @@ class Retrying(FailedCase):
         self.declare_failed()
         self.publish_failed(12)
         _, err = self.run_failed("retry", "0000001", "000", expect=1)
-        self.assertIn("several tasks have ids that begin with 0000001", err)
+        self.assertIn("several tasks have ids that begin or end with 0000001", err)
         self.assertIn("no task in", err)  # three characters are too few
         self.assertEqual(self.count(self.failed), 12)
         self.run_failed("retry", "00000011", "00000010-task")

@@ -4,9 +4,13 @@
 #include <broker/message_id.hpp>
 #include <broker/table_json.hpp>
 #include <broker/task_line.hpp>
+#include <failed/run_marks.hpp>
+
+#include <taskwire/printable.hpp>
 
 #include <fmt/chrono.h>
 
+#include <algorithm>
 #include <ctime>
 #include <string_view>
 
@@ -15,6 +19,9 @@ namespace taskwire::tools::failed {
 namespace {
 
 using json = nlohmann::ordered_json;
+
+/// The end of the year 9999. Some senders count nanoseconds, which gives no date.
+constexpr std::uint64_t date_max_s = 253'402'300'799;
 
 std::string text_in(table_view fields, std::string_view name) {
     const auto found = fields.find(name);
@@ -29,7 +36,7 @@ std::optional<std::int64_t> integer_in(table_view fields, std::string_view name)
 std::uint64_t time_in(table_view fields, std::string_view name) {
     const auto found = fields.find(name);
     const auto time = found ? found->as_timestamp() : std::nullopt;
-    return time ? time->seconds : 0;
+    return time && time->seconds <= date_max_s ? time->seconds : 0;
 }
 
 /// The last time that a broker gave the message up: it lists that first.
@@ -51,8 +58,23 @@ void add_properties(json& to, const spec::basic::properties& properties) {
             to[name] = *value;
     };
     visit_shown_properties(properties, add);
-    if (properties.timestamp)
+    add("timestamp", properties.timestamp);
+    if (properties.timestamp && *properties.timestamp <= date_max_s)
         to["sent_at"] = utc(*properties.timestamp);
+}
+
+std::string start_of(std::string_view body) {
+    constexpr std::size_t continuation_size_max = 3; // of a UTF-8 character
+    std::size_t size = std::min(body.size(), body_start_size_max);
+    const auto is_inside_character = [&] {
+        return size < body.size() && (static_cast<unsigned char>(body[size]) & 0xC0U) == 0x80U;
+    };
+    for (std::size_t i = 0; i < continuation_size_max && is_inside_character(); ++i)
+        --size;
+    std::string text(body.substr(0, size));
+    std::ranges::replace_if(text, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
+    text.erase(text.find_last_not_of(' ') + 1);
+    return printable(text);
 }
 
 } // namespace
@@ -65,6 +87,7 @@ failed_task describe(const delivery& task) {
     if (result.id.empty())
         result.id = sha256_hex(task.body());
     result.body_size = task.body().size();
+    result.body_start = start_of(task.body());
     if (const auto attempts = integer_in(headers, "task-attempt"))
         result.attempts = static_cast<std::uint64_t>(*attempts);
     if (const auto status = integer_in(headers, "task-exit"))
@@ -82,9 +105,8 @@ failed_task describe(const delivery& task) {
     return result;
 }
 
-bool belongs_to(const delivery& task, const std::string& queue) {
-    const std::string own = text_in(task.properties().headers.value_or(table_view{}), "task-queue");
-    return own.empty() || own == queue;
+std::string source_queue_of(const delivery& task) {
+    return text_in(task.headers(), "task-queue");
 }
 
 json to_json(const failed_task& task) {
@@ -103,7 +125,8 @@ json details_of(const delivery& task) {
     json object = to_json(describe(task));
     add_properties(object, properties);
     json headers = tools::to_json(properties.headers.value_or(table_view{}));
-    headers.erase(std::string(sequence_header)); // ours
+    for (const std::string_view ours : {sequence_header, marks_header})
+        headers.erase(std::string(ours));
     object["headers"] = std::move(headers);
     return object;
 }

@@ -10,8 +10,8 @@
 
 namespace taskwire::tools::failed {
 
-/// What the failed queue tells about a task, without its body: in the `task-*` headers of a worker,
-/// or in the `x-death` of a broker that gave it up.
+/// What the failed queue tells about a task, without its whole body: in the `task-*` headers of a
+/// worker, or in the `x-death` of a broker that gave it up.
 struct failed_task {
     /// The message id. A task without one is named by the SHA-256 of its body.
     std::string id = {};
@@ -20,12 +20,16 @@ struct failed_task {
     std::optional<std::uint64_t> attempts = {}; // absent: no worker has noted any
     std::optional<int> exit_status = {};        // as in a shell
     std::uint64_t body_size = 0;
+    std::string body_start = {}; // printable, in one line; body_start_size_max bytes at most
 };
+
+inline constexpr std::size_t body_start_size_max = 32;
 
 failed_task describe(const delivery& task);
 
-/// False if the task was put there for another queue: several may share a failed queue.
-bool belongs_to(const delivery& task, const std::string& queue);
+/// The queue in which the task failed, for several may share a failed queue; "" if no worker has
+/// noted it.
+std::string source_queue_of(const delivery& task);
 
 /// One object for `ls --json`.
 nlohmann::ordered_json to_json(const failed_task& task);

@@ -1,6 +1,7 @@
 #include <failed/inspection.hpp>
 
 #include <broker/queue_plan.hpp>
+#include <desk/delay.hpp>
 #include <failed/listing.hpp>
 #include <io/descriptor.hpp>
 #include <io/escalate.hpp>
@@ -79,24 +80,29 @@ asio::awaitable<void> inspection::work() {
     co_await copies_.rest();
     if (returned_)
         returned_->keep_all();
-    if (reader_)
-        co_await reader_->close();
-    if (client_) {
-        std::error_code lost;
-        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
+    if (reader_) {
+        const bool are_back = co_await reader_->close();
+        if (!are_back)
+            returned_->warn_of_hidden_tasks();
     }
     if (has_looked_) {
         result_.missing = names_.missing();
         result_.ambiguous = names_.ambiguous();
+        if (!result_.ambiguous.empty())
+            result_.shown.clear();
+        if (result_.has_found_none() && say_.verbosity() >= 0)
+            co_await count_waiting();
+    }
+    if (client_) {
+        std::error_code lost;
+        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
     }
 }
 
 asio::awaitable<void> inspection::inspect() {
     client_ = co_await client::open(strand_, how_);
     co_await correct_names();
-    const bool takes_the_first = options_.what == action::list && options_.which.is_everything();
-    const std::uint64_t count_max = takes_the_first ? options_.count_max : 0;
-    reader_ = std::make_unique<queue_reader>(client_, options_.failed_queue, count_max);
+    reader_ = std::make_unique<queue_reader>(client_, options_.failed_queue);
     const bool is_there = co_await reader_->open();
     if (!is_there) {
         co_await explain_missing_queue();
@@ -108,14 +114,17 @@ asio::awaitable<void> inspection::inspect() {
     signals_.start([this](int number) { on_signal(number); });
     has_looked_ = true;
     result_.present = reader_->count().value_or(0);
-    returned_ = std::make_unique<returner>(client_, *reader_, copies_, say_, options_.failed_queue,
-                                           safe_policy(options_.queue, context_.vhost));
-    co_await returned_->prepare(count_max);
+    returned_ =
+        std::make_unique<returner>(client_, *reader_, copies_, marks_, say_, options_.failed_queue,
+                                   safe_policy(options_.queue, context_.vhost));
+    co_await returned_->prepare();
+    result_.has_company = reader_->has_company();
     co_await read_all();
-    result_.present = std::max(result_.present, reader_->read());
-    if (options_.ids.empty() || !names_.missing().empty()) {
-        result_.has_company = reader_->has_company();
-        result_.held_elsewhere = reader_->held_elsewhere();
+    result_.held_elsewhere = reader_->held_elsewhere();
+    if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
+        result_.has_company = false;
+        result_.held_elsewhere = 0;
+        result_.skipped.clear();
     }
 }
 
@@ -137,6 +146,8 @@ asio::awaitable<void> inspection::correct_names() {
 
 asio::awaitable<void> inspection::read_all() {
     while (true) {
+        if (!is_selecting_ && !returned_->needs_the_rest())
+            reader_->stop();
         auto task = co_await reader_->next();
         if (task) {
             show_progress();
@@ -147,28 +158,36 @@ asio::awaitable<void> inspection::read_all() {
             break;
         }
     }
+    result_.present = std::max(result_.present, reader_->read());
     co_await copies_.drain(); // the outcomes settle the originals
-    if (returned_->needs_the_rest() && result_.ended_by == 0) {
-        reader_->read_on();
-        auto task = co_await reader_->next();
-        while (task) {
-            returned_->add(std::move(*task));
-            task = co_await reader_->next();
-        }
-    }
     auto late = co_await reader_->surplus();
     while (late) {
-        returned_->add(std::move(*late));
+        if (!take_repeat(*late))
+            returned_->add(std::move(*late));
         late = co_await reader_->surplus();
     }
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
-        if (names_.is_meant(about.id))
+        if (is_selecting_ && names_.is_meant(about.id))
             co_await treat(std::move(each), std::move(about));
         else
             returned_->add(std::move(each));
     }
     co_await returned_->finish();
+}
+
+/// No method lists queues, so this asks for the retry queues that the options imply. The result is
+/// only a hint, so an error just ends the count.
+asio::awaitable<void> inspection::count_waiting() {
+    const auto times = with_delay_rungs(options_.retries.times);
+    try {
+        for (const std::chrono::milliseconds time : times) {
+            const auto ready = co_await count_ready(client_, rung_of(options_.queue, time));
+            result_.waiting += ready.value_or(0);
+        }
+    } catch (const error& fault) {
+        say_.detail(fmt::format("cannot count the tasks that wait for a retry: {}", fault.what()));
+    }
 }
 
 /// The failed queue is made when the first task fails, unless a worker has made both.
@@ -201,27 +220,54 @@ asio::awaitable<bool> inspection::is_wanted() {
     co_return has_answer && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
+/// Returns true, and takes the task, if this run has read it before.
+bool inspection::take_repeat(read_task& task) {
+    const run_marks::origin from = marks_.origin_of(task.message.headers());
+    if (from == run_marks::origin::unseen)
+        return false;
+    if (from == run_marks::origin::recopied) { // two runs would chase each other's copies
+        result_.has_company = true;
+        reader_->stop();
+    }
+    returned_->add_repeat(std::move(task));
+    return true;
+}
+
 asio::awaitable<void> inspection::consider(read_task& task) {
-    if (returned_->has_copied(task.message)) {
-        stop(); // others have taken tasks meanwhile, so that this one comes too early
-        returned_->add(std::move(task));
+    if (take_repeat(task))
         co_return;
-    }
     failed_task about = describe(task.message);
+    if (about.failed_at_s > now_s_ && task.message.properties().priority.value_or(0) > 0)
+        reader_->note_arrival(); // it has overtaken tasks that were there at the start
     auto fit = id_finder::match::none;
-    if (belongs_to(task.message, options_.queue) && options_.which.takes(about, now_s_))
-        fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
-    switch (fit) {
-    case id_finder::match::whole:
-        co_await treat(std::move(task), std::move(about));
-        break;
-    case id_finder::match::beginning:
-        candidates_.push_back(std::move(task));
-        break;
-    case id_finder::match::none:
-        returned_->add(std::move(task));
-        break;
+    if (is_selecting_) {
+        const std::string origin = source_queue_of(task.message);
+        if (!origin.empty() && origin != options_.queue)
+            ++result_.skipped[origin];
+        else if (options_.which.takes(about, now_s_))
+            fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
     }
+    result_.matched += fit != id_finder::match::none ? 1 : 0;
+    if (fit == id_finder::match::whole) {
+        co_await treat(std::move(task), std::move(about));
+    } else if (fit == id_finder::match::none) {
+        returned_->add(std::move(task));
+    } else if (options_.what == action::show) {
+        show(task.message); // now, so that the task keeps its place; dropped if it is ambiguous
+        returned_->add(std::move(task));
+    } else {
+        reader_->pin(task.where);
+        candidates_.push_back(std::move(task));
+    }
+}
+
+void inspection::show(const delivery& task) {
+    if (options_.body_only)
+        result_.shown = task.body();
+    else if (options_.json)
+        append_whole_task(result_.shown.erase(), task);
+    else
+        result_.shown = render_details(details_of(task));
 }
 
 asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
@@ -231,16 +277,11 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
         if (options_.json && options_.body_only)
             append_whole_task(result_.shown, task.message);
         if (options_.count_max != 0 && result_.listed.size() >= options_.count_max)
-            reader_->stop();
+            stop_selecting();
         break;
     case action::show:
-        if (options_.body_only)
-            result_.shown = task.message.body();
-        else if (options_.json)
-            append_whole_task(result_.shown.erase(), task.message);
-        else
-            result_.shown = render_details(details_of(task.message));
-        reader_->stop();
+        show(task.message);
+        stop_selecting();
         break;
     case action::retry:
         co_await retry(std::move(task));
@@ -257,8 +298,9 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
 asio::awaitable<void> inspection::retry(read_task task) {
     co_await copies_.ready();
     const auto kept = std::make_shared<read_task>(std::move(task));
-    copies_.publish(options_.queue, copy_for_retry(kept->message, new_ids_.next(), copies_.login()),
-                    kept->message.body(),
+    message_copy copy = copy_for_retry(kept->message, new_ids_.next(), copies_.login());
+    marks_.mark_retried(copy.headers());
+    copies_.publish(options_.queue, copy, kept->message.body(),
                     [this, kept](const publish_outcome& outcome) { on_retried(*kept, outcome); });
 }
 
@@ -279,19 +321,15 @@ void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     say_.warning_once(fmt::format("'{}' did not take a task: {} ({})", options_.queue,
                                   to_string(outcome.what()), outcome.text()));
     if (concerns_all(outcome))
-        stop();
+        stop_selecting();
 }
 
 /// The second signal has its usual effect: the broker takes all tasks back.
 void inspection::on_signal(int number) {
     result_.ended_by = number;
     signals_.release();
-    stop();
-}
-
-void inspection::stop() {
-    if (reader_)
-        reader_->stop();
+    stop_selecting();
+    reader_->stop();
 }
 
 void inspection::show_progress() {
@@ -307,7 +345,7 @@ void inspection::fail(const advice& what) {
         result_.problem = what.code;
         say_.error(what.problem, what.remedy);
     }
-    stop();
+    stop_selecting();
 }
 
 } // namespace taskwire::tools::failed

@@ -7,6 +7,7 @@
 #include <failed/queue_reader.hpp>
 #include <failed/result.hpp>
 #include <failed/returner.hpp>
+#include <failed/run_marks.hpp>
 #include <io/end_signals.hpp>
 
 #include <taskwire/client.hpp>
@@ -37,14 +38,17 @@ class inspection {
     asio::awaitable<void> read_all();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<bool> is_wanted();
+    asio::awaitable<void> count_waiting();
+    bool take_repeat(read_task& task);
     asio::awaitable<void> consider(read_task& task);
+    void show(const delivery& task);
     asio::awaitable<void> treat(read_task task, failed_task about);
     asio::awaitable<void> retry(read_task task);
     void on_retried(read_task& task, const publish_outcome& outcome);
     void on_signal(int number);
     void show_progress();
     void fail(const advice& what);
-    void stop();
+    void stop_selecting() { is_selecting_ = false; }
 
     asio::io_context& io_;
     failed_options& options_;
@@ -55,13 +59,15 @@ class inspection {
     client client_;
     std::unique_ptr<queue_reader> reader_;
     carrier copies_;
+    run_marks marks_;
     std::unique_ptr<returner> returned_;
     uuid_source new_ids_;
     id_finder names_;
-    std::vector<read_task> candidates_; // their ids begin with a name
+    std::vector<read_task> candidates_; // a name fits a part of their ids
     end_signals signals_;
     std::uint64_t now_s_;
-    bool has_looked_ = false; // into the queue
+    bool has_looked_ = false;  // into the queue
+    bool is_selecting_ = true; // false: further tasks are only given back
     inspection_result result_;
 };
 

@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <ctime>
+#include <numeric>
 #include <string_view>
 #include <vector>
 
@@ -20,7 +21,10 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr std::size_t column_count = 6;
+constexpr std::size_t column_count = 7;
+constexpr std::size_t body_column = 5;
+constexpr std::size_t body_width_min = 8;
+constexpr std::size_t gap = 2; // between columns
 using row = std::array<std::string, column_count>;
 
 row cells_of(const failed_task& task, std::size_t id_size) {
@@ -32,6 +36,7 @@ row cells_of(const failed_task& task, std::size_t id_size) {
             task.attempts ? std::to_string(*task.attempts) : "-",
             task.exit_status ? std::to_string(*task.exit_status) : "-",
             format_size(task.body_size),
+            task.body_start,
             printable(task.error)};
 }
 
@@ -77,7 +82,7 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
     for (const failed_task& each : tasks)
         ids.emplace_back(each.id);
     const std::size_t id_size = distinct_size(std::move(ids));
-    const row headings{"ID", "FAILED", "TRIES", "EXIT", "SIZE", "ERROR"};
+    const row headings{"ID", "FAILED", "TRIES", "EXIT", "SIZE", "BODY", "ERROR"};
     std::array<std::size_t, column_count> widths{};
     const auto widen = [&widths](const row& cells) {
         for (std::size_t i = 0; i < column_count; ++i)
@@ -86,10 +91,18 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
     widen(headings);
     for (const failed_task& each : tasks)
         widen(cells_of(each, id_size));
-    const auto write = [&](const row& cells) {
-        std::string line = fmt::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  {}", cells[0],
-                                       widths[0], cells[1], widths[1], cells[2], widths[2],
-                                       cells[3], widths[3], cells[4], widths[4], cells[5]);
+    if (width_max != 0) { // the error gets two thirds of what the first columns leave
+        const std::size_t used =
+            std::accumulate(widths.begin(), widths.begin() + body_column, gap * body_column);
+        const std::size_t share = (width_max - std::min(used, width_max)) / 3;
+        widths[body_column] = std::min(widths[body_column], std::max(share, body_width_min));
+    }
+    const auto write = [&](row cells) {
+        cut(cells[body_column], widths[body_column]);
+        std::string line =
+            fmt::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  {:<{}}  {}", cells[0], widths[0],
+                        cells[1], widths[1], cells[2], widths[2], cells[3], widths[3], cells[4],
+                        widths[4], cells[5], widths[5], cells[6]);
         line.erase(line.find_last_not_of(' ') + 1);
         if (width_max != 0)
             cut(line, width_max);

@@ -1,6 +1,7 @@
 #include <failed/options.hpp>
 
 #include <broker/queues.hpp>
+#include <broker/retry_delays.hpp>
 #include <cli/takes.hpp>
 #include <units/duration.hpp>
 
@@ -28,9 +29,10 @@ Usage: taskwire-worker failed QUEUE [ls] [OPTIONS]
        taskwire-worker failed QUEUE show ID [OPTIONS]
        taskwire-worker failed QUEUE retry|rm ID...|all [OPTIONS]
 
-An ID is what ls shows, or any beginning of an id that no other task has, of at least four
-characters. Looking changes nothing, however often; while it lasts, other readers do not see the
-tasks. A worker for a queue that is itself called 'failed': taskwire-worker -- failed COMMAND
+An ID is what ls shows, the tag in front of the task's output, or any unique beginning of an id of
+at least four characters. ls and show keep all tasks and their order; to do so they read the whole
+queue, even with --limit. Other readers do not see the tasks that a run holds.
+A worker for a queue that is itself called 'failed': taskwire-worker -- failed COMMAND
 )";
 
 constexpr const char* ending_text = R"(
@@ -53,15 +55,20 @@ std::string parse_age(const std::string& text, std::chrono::seconds& out) {
 }
 
 option_group selection_options(failed_options& out) {
-    return {"Which tasks",
-            {{"--error", takes::parsed("REGEX", out.which.error, parse_pattern),
-              "those whose error matches (as grep -E does)"},
-             {"--exit", takes::number(out.which.exit_status, {0, 255}),
-              "those whose command ended with this exit status"},
-             {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
-              "those that failed longer ago"},
-             {"--failed-queue", takes::text("NAME", out.failed_queue),
-              "where they are (QUEUE.failed)"}}};
+    return {
+        "Which tasks",
+        {{"--error", takes::parsed("REGEX", out.which.error, parse_pattern),
+          "those whose error matches (as grep -E does)"},
+         {"--exit", takes::number(out.which.exit_status, {0, 255}),
+          "those whose command ended with this exit status"},
+         {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
+          "those that failed longer ago"},
+         {"--failed-queue", takes::text("NAME", out.failed_queue), "where they are (QUEUE.failed)"},
+         {"--retry",
+          takes::parsed("TIMES", out.retries, parse_retry_delays, spell_retry_delays(out.retries),
+                        {"none"}),
+          "the workers' --retry, to count the tasks that wait for a retry when none is found "
+          "({default})"}}};
 }
 
 option_group action_options(failed_options& out) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
+#include <desk/retry_delays.hpp>
 #include <failed/selection.hpp>
 
 #include <cstddef>
@@ -20,6 +21,7 @@ struct failed_options {
     action what = action::list;
     std::vector<std::string> ids; // none: all tasks
     selection which;
+    retry_delays retries;         // the workers'; they name the retry queues
     std::size_t count_max = 1000; // of tasks that `ls` lists; 0: no limit
     bool json = false;
     bool body_only = false;    // `show`

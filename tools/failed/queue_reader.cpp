@@ -29,8 +29,8 @@ constexpr int silence_count_max_unasked = 10; // if it does not tell the number 
 
 } // namespace
 
-queue_reader::queue_reader(client on, std::string queue, std::uint64_t count_max)
-    : client_(std::move(on)), queue_(std::move(queue)), count_max_(count_max) {}
+queue_reader::queue_reader(client on, std::string queue)
+    : client_(std::move(on)), queue_(std::move(queue)) {}
 
 asio::awaitable<bool> queue_reader::open() {
     const spec::queue::declare question{.queue = queue_, .passive = true};
@@ -52,13 +52,17 @@ asio::awaitable<bool> queue_reader::open() {
 
 asio::awaitable<std::optional<read_task>> queue_reader::next() {
     int silence_count = 0;
-    while (!has_stopped_ && !is_at_end()) {
+    while (!has_stopped_ && !has_read_all()) {
         if (is_full())
             co_return std::nullopt;
-        if (pages_.empty() || pages_.back().at == stage::over)
+        if (pages_.empty() || pages_.back().at == stage::over) {
+            const bool is_exhausted = co_await are_only_repeats_left();
+            if (is_exhausted)
+                break;
             co_await begin_page();
-        else if (pages_.back().taken >= pages_.back().size)
+        } else if (pages_.back().taken >= pages_.back().size) {
             end_page(); // it gets no more
+        }
         auto got = co_await take(silence);
         if (got)
             co_return got;
@@ -71,32 +75,45 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
             if (late)
                 co_return late;
         }
-        if (is_over) {
-            held_elsewhere_ = count_ ? *count_ - std::min<std::uint64_t>(*count_, read_) : 0;
+        if (is_over)
             break;
-        }
     }
+    if (!has_stopped_ && count_)
+        held_elsewhere_ = *count_ - std::min<std::uint64_t>(*count_, read());
     has_stopped_ = true;
     co_return std::nullopt;
 }
 
-bool queue_reader::is_at_end() const {
-    return has_read_all() || (count_max_ != 0 && read_ >= count_max_);
-}
-
 /// Two pages at a time, because their bytes may be kept; and no page that would be tiny.
 bool queue_reader::is_full() const {
-    if (must_hold_all_ || has_stopped_ || is_at_end() || pages_.empty() ||
+    if (must_hold_all_ || has_stopped_ || has_read_all() || pages_.empty() ||
         pages_.back().at != stage::over) {
         return false;
     }
-    const auto open = std::ranges::count_if(pages_, [](const page& each) { return each.held > 0; });
-    return open > 1 || held_ > held_count_max / 2;
+    const auto open =
+        std::ranges::count_if(pages_, [](const page& each) { return each.held > each.pinned; });
+    return open > 1 || (open > 0 && held_ > held_count_max / 2);
 }
 
-void queue_reader::read_on() {
-    has_stopped_ = false;
-    count_max_ = 0;
+void queue_reader::note_repeat(std::uint64_t ahead, std::uint64_t queued_copies) {
+    ++repeats_;
+    repeats_ahead_ = ahead;
+    queued_copies_ = queued_copies;
+    pages_.back().has_repeats = true;
+}
+
+void queue_reader::pin(const read_place& which) {
+    ++pages_[which.page].pinned;
+    ++pinned_;
+}
+
+/// Repeats come either because they have overtaken unread messages, or because somebody else has
+/// taken those. In the second case, reading on would only pin the whole queue.
+asio::awaitable<bool> queue_reader::are_only_repeats_left() {
+    if (pages_.empty() || !pages_.back().has_repeats)
+        co_return false;
+    const auto ready = co_await count_now();
+    co_return ready.value_or(0) > 0 && *ready <= queued_copies_; // zero may be a busy leader
 }
 
 /// What is on its way when the consumer ends is lost to us, and counts as a failed delivery. So the
@@ -132,21 +149,27 @@ asio::awaitable<std::optional<read_task>> queue_reader::surplus() {
 /// wanted: what comes besides has to go back.
 std::size_t queue_reader::page_size() const {
     std::uint64_t size = first_page_size;
-    if (read_ > 0) {
-        const std::uint64_t mean = std::max<std::uint64_t>(bytes_read_ / read_, 1);
+    if (taken_ > 0) {
+        const std::uint64_t mean = std::max<std::uint64_t>(bytes_taken_ / taken_, 1);
         size = std::clamp<std::uint64_t>(page_bytes / mean, page_size_min, page_size_max);
     }
     if (count_)
-        size = std::min<std::uint64_t>(size, *count_ - read_);
-    if (count_max_ != 0)
-        size = std::min(size, count_max_ - read_);
-    if (!must_hold_all_)
-        size = std::min<std::uint64_t>(size, held_count_max - held_);
+        size = std::min(size, *count_ + arrivals_ - read() + repeats_ahead_);
+    if (!must_hold_all_) {
+        const bool is_bound_lost = pinned_ + page_size_min > held_count_max;
+        size = std::min<std::uint64_t>(size, held_count_max - (is_bound_lost ? 0 : held_));
+    }
     return static_cast<std::size_t>(size);
 }
 
+/// A connection has a limited number of channels, so those of settled pages are closed. That
+/// happens one page after their acknowledgements were sent: see send_acks().
 asio::awaitable<void> queue_reader::begin_page() {
-    std::ranges::for_each(pages_, send_acks);
+    for (page& each : pages_) {
+        if (each.from && each.held == 0 && each.done.empty())
+            co_await close_page(each);
+        send_acks(each);
+    }
     page next;
     next.size = page_size();
     consumer_options options;
@@ -155,6 +178,12 @@ asio::awaitable<void> queue_reader::begin_page() {
     options.on_overflow = on_overflow::stop_reading;
     next.from = co_await client_.open_consumer(queue_, options);
     pages_.push_back(std::move(next));
+}
+
+asio::awaitable<void> queue_reader::close_page(page& which) {
+    const consumer from = std::exchange(which.from, {});
+    std::error_code closed; // an error means that it is closed already
+    co_await from.close(asio::redirect_error(asio::use_awaitable, closed));
 }
 
 /// Does not await the answer: the broker may send it behind messages that nobody would take then.
@@ -178,8 +207,8 @@ asio::awaitable<std::optional<read_task>> queue_reader::take(std::chrono::millis
     }
     if (!got)
         co_return std::nullopt;
-    ++read_;
-    bytes_read_ += got->size();
+    ++taken_;
+    bytes_taken_ += got->size();
     ++held_;
     ++pages_[number].taken;
     ++pages_[number].held;
@@ -230,7 +259,7 @@ void queue_reader::send_acks(page& of) {
 /// Waits until the messages are back. The end of a channel returns them as well, but as failed
 /// deliveries; and RabbitMQ 3.10 needs minutes if it has 20 000 of them. It holds back what comes
 /// after the first 32, and returns the last of them first, so they go in groups.
-asio::awaitable<void> queue_reader::close() {
+asio::awaitable<bool> queue_reader::close() {
     auto ready = co_await count_now();
     std::uint32_t expected = ready.value_or(0);
     bool must_wait = true;
@@ -244,10 +273,10 @@ asio::awaitable<void> queue_reader::close() {
         each.held -= std::exchange(each.kept, {}).size();
         send_acks(each);
     }
-    for (const page& each : pages_) {
-        std::error_code closed; // an error means that it is closed already
-        co_await each.from.close(asio::redirect_error(asio::use_awaitable, closed));
-    }
+    for (page& each : pages_)
+        if (each.from)
+            co_await close_page(each);
+    co_return must_wait || !may_ask_;
 }
 
 /// False if it waits in vain: somebody takes them, or the broker does not tell.

@@ -40,8 +40,7 @@ class queue_reader {
     /// Hosted plans close connections that hold more than 1,000 unacknowledged messages.
     static constexpr std::size_t held_count_max = 900;
 
-    /// Reads `count_max` messages at most; 0: no limit.
-    queue_reader(client on, std::string queue, std::uint64_t count_max);
+    queue_reader(client on, std::string queue);
 
     /// Counts the messages, and takes none. Returns false if there is no such queue.
     asio::awaitable<bool> open();
@@ -51,9 +50,10 @@ class queue_reader {
     std::uint64_t held_elsewhere() const { return held_elsewhere_; }
     /// True if somebody else consumed from the queue at the start.
     bool has_company() const { return has_company_; }
-    std::uint64_t read() const { return read_; }
+    /// The messages that were read, without repeats.
+    std::uint64_t read() const { return taken_ - repeats_; }
     /// True if it has read all that were there at the start.
-    bool has_read_all() const { return count_ && read_ >= *count_; }
+    bool has_read_all() const { return count_ && read() >= *count_ + arrivals_; }
 
     /// The next message; nothing when all that were counted were read, when others hold the rest,
     /// or when is_full(). Each must be acknowledged or kept.
@@ -64,8 +64,15 @@ class queue_reader {
     void hold_all() { must_hold_all_ = true; }
     /// After this next() returns nothing.
     void stop() { has_stopped_ = true; }
-    /// Takes that back, and the limit of the constructor.
-    void read_on();
+    /// Tells that the last message was read before in this run, so it is none of those counted.
+    /// `ahead`: about so many more repeats come before the next new message. `queued_copies`: so
+    /// many of the ready messages are known to be repeats.
+    void note_repeat(std::uint64_t ahead, std::uint64_t queued_copies);
+    /// Tells that the last message arrived after the count, so there is one more to read.
+    void note_arrival() { ++arrivals_; }
+    /// Tells that a message stays unsettled until the reading is over. It does not make the reader
+    /// full, so with many of them it holds more than held_count_max.
+    void pin(const read_place& which);
     /// Call it again and again when next() has returned nothing, and what was read is settled as
     /// far as possible. Returns messages that have come besides. They must be acknowledged or kept,
     /// too.
@@ -78,8 +85,9 @@ class queue_reader {
     /// The messages that are ready now; nothing if the broker does not tell.
     asio::awaitable<std::optional<std::uint32_t>> count_now();
 
-    /// Requeues what was kept, and sends the last acknowledgements.
-    asio::awaitable<void> close();
+    /// Requeues what was kept, and sends the last acknowledgements. Returns false if the broker's
+    /// count shows that requeued messages have not become ready.
+    asio::awaitable<bool> close();
 
   private:
     enum class stage {
@@ -92,18 +100,21 @@ class queue_reader {
         std::function<void(settle_result)> done;
     };
     struct page {
-        consumer from = {};
+        consumer from = {};   // null when its channel is closed
         std::size_t size = 0; // its prefetch
         std::size_t taken = 0;
-        std::size_t held = 0; // of these
+        std::size_t held = 0;   // of these
+        std::size_t pinned = 0; // of those held
+        bool has_repeats = false;
         stage at = stage::consuming;
         std::vector<delivery_id> kept = {};
         std::vector<settlement> done = {}; // their acknowledgements are not sent yet
     };
 
-    bool is_at_end() const;
     std::size_t page_size() const;
+    asio::awaitable<bool> are_only_repeats_left();
     asio::awaitable<void> begin_page();
+    static asio::awaitable<void> close_page(page& which);
     void end_page();
     static void send_acks(page& of);
     asio::awaitable<std::optional<read_task>> take(std::chrono::milliseconds at_most);
@@ -111,12 +122,16 @@ class queue_reader {
     asio::awaitable<bool> await_ready(std::uint32_t count);
     client client_;
     std::string queue_;
-    std::uint64_t count_max_;
     std::optional<std::uint32_t> count_;
     std::vector<page> pages_;
-    std::uint64_t read_ = 0;
-    std::uint64_t bytes_read_ = 0;
+    std::uint64_t taken_ = 0;
+    std::uint64_t bytes_taken_ = 0;
+    std::uint64_t repeats_ = 0;
+    std::uint64_t repeats_ahead_ = 0;
+    std::uint64_t queued_copies_ = 0;
+    std::uint64_t arrivals_ = 0;
     std::size_t held_ = 0;
+    std::size_t pinned_ = 0;
     std::uint64_t held_elsewhere_ = 0;
     bool must_hold_all_ = false;
     bool has_company_ = false;

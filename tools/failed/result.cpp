@@ -1,5 +1,6 @@
 #include <failed/result.hpp>
 
+#include <cli/shell_word.hpp>
 #include <units/number.hpp>
 
 #include <fmt/format.h>
@@ -10,9 +11,12 @@ namespace taskwire::tools::failed {
 
 namespace {
 
+constexpr std::size_t named_queue_count_max = 5;
+
 std::string count_listed(const inspection_result& result, const failed_options& options) {
     const std::size_t count = result.listed.size();
-    if (count == 0 && options.which.is_everything() && !result.is_partial())
+    if (count == 0 && options.which.is_everything() && result.skipped.empty() &&
+        !result.is_partial())
         return fmt::format("no tasks in {}", options.failed_queue);
     std::string line = fmt::format("{} of {} tasks in {}", grouped(count), grouped(result.present),
                                    options.failed_queue);
@@ -21,7 +25,40 @@ std::string count_listed(const inspection_result& result, const failed_options& 
     return line;
 }
 
+std::string count_tasks(std::uint64_t count) {
+    return fmt::format("{} {}", grouped(count), count == 1 ? "task" : "tasks");
+}
+
 } // namespace
+
+bool inspection_result::has_found_none() const {
+    if (problem || ended_by != 0)
+        return false;
+    return matched == 0 || !missing.empty();
+}
+
+std::vector<std::string> render_hints(const inspection_result& result,
+                                      const failed_options& options) {
+    std::vector<std::string> hints;
+    std::uint64_t unnamed = 0;
+    for (const auto& [queue, count] : result.skipped) {
+        if (hints.size() == named_queue_count_max) {
+            unnamed += count;
+            continue;
+        }
+        hints.push_back(fmt::format(
+            "skipped {} of queue '{}'; see: taskwire-worker failed --failed-queue={} {}",
+            count_tasks(count), queue, shell_word(options.failed_queue), shell_operands({queue})));
+    }
+    if (unnamed > 0)
+        hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
+    if (result.waiting > 0) {
+        hints.push_back(fmt::format("{} of '{}' {} still waiting for a retry or a delayed start",
+                                    count_tasks(result.waiting), options.queue,
+                                    result.waiting == 1 ? "is" : "are"));
+    }
+    return hints;
+}
 
 std::string render_summary(const inspection_result& result, const failed_options& options) {
     std::string line;

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ namespace taskwire::tools::failed {
 struct inspection_result {
     std::deque<failed_task> listed = {};
     std::string shown = {};                  // the output of `show` and `ls --json --body`
+    std::uint64_t matched = 0;               // tasks that fit the conditions and a name, if any
     std::uint64_t done = 0;                  // retried or deleted
     std::uint64_t not_done = 0;              // stay in the failed queue
     std::uint64_t present = 0;               // tasks that were in the failed queue
@@ -23,12 +25,20 @@ struct inspection_result {
     bool has_company = false;                // another reader may hold more
     std::vector<std::string> missing = {};   // names that fit no task
     std::vector<std::string> ambiguous = {}; // names that fit several ids
-    std::optional<exit_code> problem = {};   // has been reported
-    int ended_by = 0;                        // a signal
+    std::map<std::string, std::uint64_t> skipped = {}; // tasks of other queues, by queue
+    std::uint64_t waiting = 0;             // in retry queues; counted if has_found_none()
+    std::optional<exit_code> problem = {}; // has been reported
+    int ended_by = 0;                      // a signal
 
     /// True if another reader may have tasks that this run should have seen.
     bool is_partial() const { return held_elsewhere > 0 || has_company; }
+    /// True if the run came to its end, and found no task or none for one of the names.
+    bool has_found_none() const;
 };
+
+/// Where else tasks are that the user may have expected: one message for each place.
+std::vector<std::string> render_hints(const inspection_result& result,
+                                      const failed_options& options);
 
 /// The last line: `3 retried, 1 not found`.
 std::string render_summary(const inspection_result& result, const failed_options& options);

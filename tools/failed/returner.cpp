@@ -17,52 +17,58 @@ namespace {
 /// From that version on a queue counts no task that is given back by basic.nack. Source:
 /// rabbit_fifo, return_one().
 constexpr broker_version forgives_returns{4, 3, 0};
-constexpr std::size_t mark_size_max = 120; // those of the last looks
 /// While unread tasks are in the queue, a copy too many may make it drop one of them. So it gets
 /// one copy, then as many as this, and never more at a time.
 constexpr std::size_t group_size = 20;
 constexpr std::chrono::milliseconds count_pause{25};
 constexpr int count_pause_count_max = 20;
 
-std::string_view mark_of(const delivery& task) {
-    const auto found = task.properties().headers.value_or(table_view{}).find(sequence_header);
-    return found ? found->as_string().value_or("") : "";
+/// No priority is not the same as 0 to a quorum queue.
+int priority_of(const delivery& task) {
+    const auto priority = task.properties().priority;
+    return priority ? int{*priority} : -1;
 }
 
 } // namespace
 
-returner::returner(client on, queue_reader& from, carrier& copies, reporter& say, std::string queue,
-                   std::string remedy)
+returner::returner(client on, queue_reader& from, carrier& copies, const run_marks& marks,
+                   reporter& say, std::string queue, std::string remedy)
     : client_(std::move(on)),
       reader_(from),
       copies_(copies),
+      marks_(marks),
       say_(say),
       queue_(std::move(queue)),
-      remedy_(std::move(remedy)),
-      mark_(new_ids_.next()) {}
+      remedy_(std::move(remedy)) {}
 
-asio::awaitable<void> returner::prepare(std::uint64_t count_max) {
+asio::awaitable<void> returner::prepare() {
     const table server = co_await client_.server_properties();
     is_counted_ = version_of(server) < forgives_returns;
-    std::uint64_t wanted = reader_.count().value_or(0);
-    if (count_max != 0)
-        wanted = std::min(wanted, count_max);
-    is_long_ = wanted > queue_reader::held_count_max;
-    if (!is_counted_ && !is_long_)
-        reader_.hold_all();
+    is_long_ = reader_.count().value_or(0) > queue_reader::held_count_max;
 }
 
-bool returner::has_copied(const delivery& task) const {
-    return mark_of(task).find(mark_) != std::string_view::npos;
-}
-
-/// A task that a killed reader had has a failed delivery more: its copy has none.
 void returner::add(read_task task) {
-    const bool may_stay = !is_counted_ && !is_long_ && task.message.delivery_count() == 0;
-    if (may_stay || !can_replace_)
-        reader_.keep(task.where);
-    else
+    if (can_replace_)
         tasks_.push_back(std::move(task));
+    else
+        reader_.keep(task.where);
+}
+
+/// If one copy has overtaken the unread tasks, the others of its priority will. How many retried
+/// tasks have failed again is unknown, so that guess grows with their number.
+void returner::add_repeat(read_task task) {
+    std::uint64_t ahead = repeats_.size();
+    if (marks_.origin_of(task.message.headers()) == run_marks::origin::kept) {
+        std::uint64_t& queued = queued_copies_[priority_of(task.message)];
+        queued -= std::min<std::uint64_t>(queued, 1);
+        ahead = queued;
+    }
+    std::uint64_t total = 0;
+    for (const auto& [priority, count] : queued_copies_)
+        total += count;
+    reader_.note_repeat(ahead, total);
+    reader_.pin(task.where);
+    repeats_.push_back(std::move(task));
 }
 
 asio::awaitable<void> returner::make_room() {
@@ -74,31 +80,53 @@ asio::awaitable<void> returner::make_room() {
         reader_.hold_all();
 }
 
-bool returner::needs_the_rest() const {
-    return is_counted_ && can_replace_ && !reader_.has_read_all() &&
-           reader_.count().value_or(0) <= queue_reader::held_count_max;
-}
-
+/// Restores the order in which the tasks were first read: repeats precede all that have no copy
+/// yet, and some of those were added late.
 asio::awaitable<void> returner::finish() {
     co_await copies_.drain();
-    if (!is_counted_ && !has_replaced_) {
-        std::erase_if(tasks_, [this](const read_task& each) {
-            const bool may_stay = each.message.delivery_count() == 0;
-            if (may_stay)
-                reader_.keep(each.where);
-            return may_stay;
-        });
-    }
+    std::ranges::sort(tasks_, {}, [](const read_task& each) {
+        return std::pair{each.where.page, each.where.id.delivery_tag};
+    });
+    tasks_.insert(tasks_.begin(), std::make_move_iterator(repeats_.begin()),
+                  std::make_move_iterator(repeats_.end()));
+    repeats_.clear();
     co_await replace_all();
 }
 
 void returner::keep_all() {
-    for (const read_task& each : tasks_)
+    keep(repeats_);
+    keep(tasks_);
+}
+
+void returner::keep(std::vector<read_task>& tasks) {
+    for (const read_task& each : tasks)
         reader_.keep(each.where);
-    tasks_.clear();
+    tasks.clear();
+}
+
+void returner::warn_of_hidden_tasks() {
+    if (!is_counted_ && !reader_.has_company()) {
+        say_.warning(
+            fmt::format("the tasks that were requeued in '{}' are not visible yet; a policy "
+                        "with delayed-retry-type hides them until its delay has passed",
+                        queue_));
+    }
+}
+
+/// All or none, or the order would change. A task that a killed reader held has a failed delivery
+/// against it, which only a copy clears.
+bool returner::is_requeueing_better() const {
+    const auto is_altered = [this](const read_task& each) {
+        return is_altered_by_copying(each.message, copies_.login());
+    };
+    const auto was_lost = [](const read_task& each) { return each.message.delivery_count() > 0; };
+    return !is_counted_ && !is_long_ && !has_replaced_ && std::ranges::any_of(tasks_, is_altered) &&
+           std::ranges::none_of(tasks_, was_lost);
 }
 
 asio::awaitable<void> returner::replace_all() {
+    if (is_requeueing_better())
+        can_replace_ = false;
     while (can_replace_ && !tasks_.empty()) {
         const std::size_t size =
             reader_.has_read_all() ? tasks_.size() : std::min(group_size, tasks_.size());
@@ -108,7 +136,7 @@ asio::awaitable<void> returner::replace_all() {
         tasks_.erase(tasks_.begin(), end);
         can_replace_ = co_await replace(std::move(group));
     }
-    keep_all();
+    keep(tasks_);
 }
 
 /// Returns false if the queue does not take them all. The broker confirms what it drops at once, or
@@ -127,14 +155,15 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
         dropped = co_await count_dropped(before);
     }
     if (dropped > 0) {
-        const std::string lost =
-            is_rest ? "" : fmt::format("; {} that were not read yet are lost", dropped);
+        // Otherwise the queue has copies whose originals are gone, or tasks that were not read.
+        const bool holds_all = is_rest && !has_replaced_;
+        const std::string lost = holds_all ? "" : fmt::format("; {} are lost", dropped);
         say_.warning_once(fmt::format("'{}' has a length limit and drops tasks{}; this policy "
                                       "keeps them: {}",
                                       queue_, lost, remedy_));
-        if (is_rest)
+        if (holds_all)
             co_await remove_copies();
-        if (is_rest || dropped >= before) // the copies are lost, or some of them
+        if (holds_all || dropped >= before) // the copies are lost, or some of them
             is_copied_.assign(group.size(), false);
     }
     settle(group);
@@ -156,9 +185,8 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
             break;
         }
         const delivery& task = group[i].message;
-        message_copy copy = copy_to_keep(task, new_ids_.next(), copies_.login());
-        copy.headers().append(sequence_header,
-                              fmt::format("{} {}", mark_, mark_of(task)).substr(0, mark_size_max));
+        message_copy copy = copy_to_keep(task, copies_.login());
+        marks_.mark_kept(copy.headers());
         copies_.publish(
             queue_, copy, task.body(), [this, &problem, i](const publish_outcome& outcome) {
                 is_copied_[i] = outcome.confirmed();
@@ -202,7 +230,7 @@ asio::awaitable<void> returner::remove_copies() {
             const got next = co_await temporary.request(question);
             if (next.empty)
                 break;
-            if (!has_copied(next.message)) {
+            if (marks_.origin_of(next.message.headers()) != run_marks::origin::kept) {
                 const spec::basic::nack back{.delivery_tag = next.message.delivery_tag(),
                                              .requeue = true};
                 co_await temporary.send(back);
@@ -218,11 +246,14 @@ asio::awaitable<void> returner::remove_copies() {
 }
 
 void returner::settle(const std::vector<read_task>& group) {
-    for (std::size_t i = 0; i < group.size(); ++i)
-        if (is_copied_[i])
+    for (std::size_t i = 0; i < group.size(); ++i) {
+        if (is_copied_[i]) {
+            ++queued_copies_[priority_of(group[i].message)];
             reader_.acknowledge(group[i].where, [](settle_result) {});
-        else
+        } else {
             reader_.keep(group[i].where);
+        }
+    }
 }
 
 } // namespace taskwire::tools::failed

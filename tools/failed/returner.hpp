@@ -1,49 +1,57 @@
 #pragma once
 
-#include <broker/message_id.hpp>
 #include <console/reporter.hpp>
 #include <failed/copies.hpp>
 #include <failed/queue_reader.hpp>
+#include <failed/run_marks.hpp>
 
 #include <taskwire/client.hpp>
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 namespace taskwire::tools::failed {
 
-/// The part that gives tasks back to the failed queue. Looking costs no task, whatever its policies
-/// say. Up to RabbitMQ 4.2 each return is a failed delivery, and at a limit that no client can
-/// ask for the queue drops the task. So a copy takes its place, at the end of the queue, and the
-/// original goes once the copy is there. Tasks themselves go back where that is no failure, unless
-/// more are to be read than may be held.
-/// *Lifetimes*: the reader, the copies and the reporter are borrowed.
+/// The part that gives tasks back to the failed queue. Reading loses no task, whatever the queue's
+/// policies say. Up to RabbitMQ 4.2 a requeue is a failed delivery, and the queue drops the task at
+/// a limit that no client can query; from 4.3 on a policy can hide a requeued task for a while. So
+/// a copy takes the task's place, at the end of the queue, and the original goes once the copy is
+/// confirmed. The order stays if every task goes that way. Tasks are requeued if the queue takes no
+/// copies, and where that is free and a copy would alter them.
+/// *Lifetimes*: the reader, the copies, the marks and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class returner {
   public:
     /// `remedy`: how to have a policy that loses no task.
-    returner(client on, queue_reader& from, carrier& copies, reporter& say, std::string queue,
-             std::string remedy);
+    returner(client on, queue_reader& from, carrier& copies, const run_marks& marks, reporter& say,
+             std::string queue, std::string remedy);
 
-    /// Call it when the reader is open. `count_max`: so many are read at most; 0: no limit.
-    asio::awaitable<void> prepare(std::uint64_t count_max);
+    /// Call it when the reader is open.
+    asio::awaitable<void> prepare();
 
-    /// True if this run has put the task there, so that all before it have been seen.
-    bool has_copied(const delivery& task) const;
+    /// For a task that this run reads for the first time.
     void add(read_task task);
+    /// For one that it has published itself. It is held until finish(): another copy would
+    /// overtake the same tasks again.
+    void add_repeat(read_task task);
     /// Call it when the reader is full.
     asio::awaitable<void> make_room();
-    /// True if the order stays only if all other tasks are added, too, and they are few.
-    bool needs_the_rest() const;
+    /// True if the unread tasks have to be added too, to keep the queue's order.
+    bool needs_the_rest() const { return can_replace_ || !is_long_; }
     /// Call it when the reader has no surplus. What could not be replaced is kept in the reader.
     asio::awaitable<void> finish();
     /// Gives back the tasks themselves: for an end by a failure.
     void keep_all();
+    /// Call it if requeued tasks have not become ready.
+    void warn_of_hidden_tasks();
 
   private:
+    void keep(std::vector<read_task>& tasks);
+    bool is_requeueing_better() const;
     asio::awaitable<void> replace_all();
     asio::awaitable<bool> replace(std::vector<read_task> group);
     asio::awaitable<bool> copy(const std::vector<read_task>& group, std::size_t end);
@@ -54,16 +62,17 @@ class returner {
     client client_;
     queue_reader& reader_;
     carrier& copies_;
+    const run_marks& marks_;
     reporter& say_;
     std::string queue_;
     std::string remedy_;
-    uuid_source new_ids_;
-    std::string mark_; // of this run's copies
     std::vector<read_task> tasks_;
-    bool is_counted_ = true;      // a return, as a failed delivery
-    bool is_long_ = false;        // the queue: not all of it can be held
-    bool can_replace_ = true;     // as far as we know
-    std::vector<bool> is_copied_; // of a group, each task in turn
+    std::vector<read_task> repeats_;
+    std::map<int, std::uint64_t> queued_copies_; // of this run that it has not read, by priority
+    bool is_counted_ = true;                     // a return, as a failed delivery
+    bool is_long_ = false;                       // the queue: not all of it can be held
+    bool can_replace_ = true;                    // as far as we know
+    std::vector<bool> is_copied_;                // of a group, each task in turn
     bool has_replaced_ = false;
 };
 

@@ -47,9 +47,11 @@ void explain(const inspection_result& result, const failed_options& options, rep
     for (const std::string& each : result.missing)
         say.error(fmt::format("no task in '{}' has the id {}", options.failed_queue, each));
     for (const std::string& each : result.ambiguous) {
-        say.error(fmt::format("several tasks have ids that begin with {}", each),
+        say.error(fmt::format("several tasks have ids that begin or end with {}", each),
                   "give more of it; ls --json shows whole ids");
     }
+    for (const std::string& each : render_hints(result, options))
+        say.info(each);
     if (result.is_partial())
         say.warning("another reader is at this queue; what it holds was not seen; try again later");
 }

@@ -1,5 +1,7 @@
 #include <failed/selection.hpp>
 
+#include <broker/file_name.hpp>
+
 #include <algorithm>
 #include <array>
 
@@ -47,32 +49,35 @@ id_finder::id_finder(const std::vector<std::string>& names) {
 }
 
 id_finder::match id_finder::look(const std::string& id) {
-    match result = match::none;
-    for (const std::size_t size : sizes_) {
-        const auto place =
-            size < id.size() ? places_.find(std::string_view(id).substr(0, size)) : places_.end();
-        if (place == places_.end())
-            continue;
-        name& begun = names_[place->second];
-        if (begun.what == found::nothing) {
-            begun.what = found::one_beginning;
-            begun.id = id;
-        } else if (begun.what == found::one_beginning && begun.id != id) {
-            begun.what = found::many_beginnings;
-        }
-        if (begun.what == found::one_beginning)
-            result = match::beginning;
-    }
+    bool fits = look_at_part(output_tag_of(id), id);
+    for (const std::size_t size : sizes_)
+        if (size < id.size() && look_at_part(std::string_view(id).substr(0, size), id))
+            fits = true;
     if (const auto place = places_.find(id); place != places_.end()) {
         names_[place->second].what = found::whole;
         return match::whole;
     }
-    return result;
+    return fits ? match::part : match::none;
+}
+
+/// Returns true if `part` is a name that has fitted no other id so far.
+bool id_finder::look_at_part(std::string_view part, const std::string& id) {
+    const auto place = places_.find(part);
+    if (place == places_.end())
+        return false;
+    name& given = names_[place->second];
+    if (given.what == found::nothing) {
+        given.what = found::one_part;
+        given.id = id;
+    } else if (given.what == found::one_part && given.id != id) {
+        given.what = found::many_parts;
+    }
+    return given.what == found::one_part;
 }
 
 bool id_finder::is_meant(const std::string& id) const {
     return std::any_of(names_.begin(), names_.end(), [&id](const name& each) {
-        return each.what == found::one_beginning && each.id == id;
+        return each.what == found::one_part && each.id == id;
     });
 }
 
@@ -81,7 +86,7 @@ std::vector<std::string> id_finder::missing() const {
 }
 
 std::vector<std::string> id_finder::ambiguous() const {
-    return names_that(found::many_beginnings);
+    return names_that(found::many_parts);
 }
 
 std::vector<std::string> id_finder::names_that(found what) const {

@@ -30,22 +30,22 @@ struct selection {
 /// `out` is then assigned.
 std::string parse_pattern(const std::string& text, std::shared_ptr<const regex_t>& out);
 
-/// A search for the tasks that the user has named: by their ids, or by beginnings of ids that are
-/// long enough and fit one id only. Whether a beginning does is known when all tasks were looked
-/// at.
+/// A search for the tasks that the user has named: by their ids, or by a part that fits one id
+/// only. A part is a beginning that is long enough, or the tag of the task's output. Whether it
+/// fits only one is known when all tasks were looked at.
 class id_finder {
   public:
     /// A shorter beginning could be meant as something else, such as a number in a list.
     static constexpr std::size_t beginning_size_min = 4;
 
-    enum class match { none, whole, beginning };
+    enum class match { none, whole, part };
 
     explicit id_finder(const std::vector<std::string>& names);
 
-    /// Looks at the next task. After `beginning`, keep it, and ask is_meant() at the end.
+    /// Looks at the next task. After `part`, keep it, and ask is_meant() at the end.
     match look(const std::string& id);
 
-    /// True if a beginning fits this id and no other.
+    /// True if a part fits this id and no other.
     bool is_meant(const std::string& id) const;
 
     /// The names that fit no task, and those that fit several ids.
@@ -53,13 +53,14 @@ class id_finder {
     std::vector<std::string> ambiguous() const;
 
   private:
-    enum class found { nothing, whole, one_beginning, many_beginnings };
+    enum class found { nothing, whole, one_part, many_parts };
     struct name {
         std::string text;
         found what = found::nothing;
-        std::string id = {}; // that begins with it
+        std::string id = {}; // of which it is a part
     };
 
+    bool look_at_part(std::string_view part, const std::string& id);
     std::vector<std::string> names_that(found what) const;
 
     std::vector<name> names_;

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <taskwire/table.hpp>
+
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools::failed {
+
+/// Holds the marks of the last few runs of `failed` that published a task, the newest first.
+inline constexpr std::string_view marks_header = "task-seen-by";
+
+/// How a run of `failed` recognizes the tasks that it has published when they reach it again.
+/// Counting is not enough: a copy overtakes every unread task of a lower priority. Workers keep the
+/// header, so a retried task that fails again still has it.
+class run_marks {
+  public:
+    enum class origin {
+        unseen,   // this run has not published it
+        kept,     // this run put it back into the failed queue
+        retried,  // this run retried it, and it has failed again
+        recopied, // another run has published it after this one
+    };
+
+    /// Draws random marks.
+    run_marks();
+
+    void mark_kept(table& headers) const;
+    void mark_retried(table& headers) const;
+    origin origin_of(table_view headers) const;
+
+  private:
+    std::string kept_;
+    std::string retried_;
+};
+
+} // namespace taskwire::tools::failed
