@@ -31,6 +31,25 @@ TEST_SUITE("a desk") {
         CHECK(at.tells(event::retried));
     }
 
+    TEST_CASE("is stuck while no command runs and no other task can start") {
+        office at(with_slots(2));
+        CHECK_FALSE(at.tasks.is_stuck());
+        const auto first = at.deliver("a");
+        at.end(first, verdict::failed).copy(first, copy_result::not_kept);
+        CHECK_FALSE(at.tasks.is_stuck()); // a slot is free
+        SUBCASE("the other command cannot be started") {
+            const auto second = at.deliver("b", 1);
+            CHECK_FALSE(at.tasks.is_stuck()); // it runs
+            at.end(second, verdict::start_again);
+        }
+        SUBCASE("a delayed task fills the other channel") {
+            at.tasks.delivered(1, {.id = "b", .delay = {.time = 1h}}, at.now);
+        }
+        CHECK(at.tasks.is_stuck());
+        at.after(1s).copy(first);
+        CHECK_FALSE(at.tasks.is_stuck());
+    }
+
     TEST_CASE("keeps a task in the failed queue if there is no rung for it") {
         office at;
         const auto task = at.deliver("a");

@@ -89,6 +89,12 @@ bool channel_board::is_quiet() const {
     return true;
 }
 
+bool channel_board::has_room() const {
+    return std::ranges::any_of(channels_, [](const task_channel& each) {
+        return !each.is_told_to_rest && !each.is_full();
+    });
+}
+
 bool channel_board::has_ended() const {
     return std::ranges::all_of(
         channels_, [](const task_channel& each) { return each.phase == channel_phase::ended; });

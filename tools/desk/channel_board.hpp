@@ -74,6 +74,8 @@ class channel_board {
     bool has_seat(std::size_t queue) const { return !has_rota() || rota_.has_seat(queue); }
     /// True if a channel is to bring a task of that queue.
     bool awaits_task(std::size_t queue) const;
+    /// True if any channel can bring a further task.
+    bool has_room() const;
     /// True if no task is on its way here; only the channel of a lone task may consume.
     bool is_quiet() const;
     bool has_ended() const;

@@ -135,6 +135,9 @@ class desk {
     }
     /// When the oldest of the commands that run has begun; `never` if none runs.
     time_point oldest_begin() const;
+    /// True if no command runs and no other task can start, because the tasks here wait for a copy
+    /// to be confirmed or for another try at starting their command. That is normal for a moment.
+    bool is_stuck() const;
     /// How many deliveries were taken as tasks: it changes with each.
     std::uint64_t activity() const { return started_ + delayed_; }
     bool is_count_reached() const { return started_ >= options_.task_count_max; }

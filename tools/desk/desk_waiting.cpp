@@ -34,6 +34,15 @@ void desk::give_back_waiting(const task_channel& from, const held_task* but) {
             give_back(each, {});
 }
 
+bool desk::is_stuck() const {
+    if (is_idle() || oldest_begin() != never)
+        return false;
+    if (slots_.free_count() == 0)
+        return true;
+    // A delayed task has no slot, but fills its channel. A task that runs alone stops the others.
+    return count(held_task::stage::waiting) == 0 && !is_throttled() && !channels_.has_room();
+}
+
 // --- tasks that run alone
 
 bool desk::must_run_alone(std::uint64_t lost_runs) const {
