@@ -162,15 +162,11 @@ asio::awaitable<void> create_failed_queue(client on, std::string failed_queue) {
 }
 
 asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<binding> bindings) {
-    if (bindings.empty())
-        co_return;
-    const channel temporary = co_await on.open_channel();
     for (const binding& each : bindings) {
         const spec::queue::bind order{
             .queue = queue, .exchange = each.exchange, .routing_key = each.key};
-        co_await temporary.request(order);
+        co_await on.request(order);
     }
-    co_await temporary.close();
 }
 
 namespace {

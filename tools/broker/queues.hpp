@@ -60,7 +60,8 @@ asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type
 asio::awaitable<void> create_failed_queue(client on, std::string failed_queue);
 
 /// Adds the bindings that the queue does not have yet. Throws if an exchange is missing, or the
-/// right to read it or to write to the queue; advise() tells which.
+/// right to read it or to write to the queue; advise() tells which. The client restores these
+/// bindings after an outage, in which an exchange may have lost them; it keeps a channel open.
 asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<binding> bindings);
 
 /// There is no queue of that name.
