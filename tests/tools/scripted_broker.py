@@ -61,13 +61,15 @@ class Server(threading.Thread):
     """Answers like a correct broker, except where `said` gives another answer. `heard` are the
     methods that it got, in their wire form."""
 
-    def __init__(self, said=None, first=None, then_silent=False, version=None):
+    def __init__(self, said=None, first=None, then_silent=False, version=None, product=None):
         super().__init__(daemon=True)
         self.said = {**SAID, **(said or {})}
         self.first = first
         self.then_silent = then_silent
         self.properties = b"" if version is None else \
             short(b"version") + b"S" + struct.pack(">I", len(version)) + version
+        if product is not None:
+            self.properties += short(b"product") + b"S" + struct.pack(">I", len(product)) + product
         self.heard = []
         self.greeted = threading.Event()
         self.listener = socket.create_server(("127.0.0.1", 0))
