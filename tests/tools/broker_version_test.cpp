@@ -4,6 +4,7 @@
 
 using taskwire::table;
 using taskwire::tools::broker_version;
+using taskwire::tools::dead_letter_warning;
 using taskwire::tools::version_of;
 
 namespace {
@@ -27,6 +28,15 @@ TEST_CASE("versions compare as numbers, not as text") {
     CHECK(of("3.10.8") > of("3.9.29"));
     CHECK(of("3.13.7") < of("4.0.0"));
     CHECK(of("4.3.10") > of("4.3.6"));
+}
+
+TEST_CASE("the version of another product is not taken for RabbitMQ's") {
+    const table lavinmq{{"product", "LavinMQ"}, {"platform", "Crystal 1.20"}, {"version", "4.3.0"}};
+    CHECK(version_of(lavinmq) == broker_version{});
+    CHECK(dead_letter_warning(lavinmq).starts_with("the broker is LavinMQ"));
+    const table renamed{{"product", "Acme"}, {"platform", "Erlang/OTP 27"}, {"version", "4.3.0"}};
+    CHECK(version_of(renamed) == broker_version{4, 3, 0});
+    CHECK(dead_letter_warning(renamed).empty());
 }
 
 TEST_CASE("a broker that does not tell its version counts as the oldest") {

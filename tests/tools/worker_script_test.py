@@ -29,8 +29,8 @@ def first_then(first, method):
 
 
 class Script(ProcessCase):
-    def serve(self, said, version=None):
-        self.server = Server(said, version=version)
+    def serve(self, said, version=None, product=None):
+        self.server = Server(said, version=version, product=product)
         self.addCleanup(self.server.stop)
         self.broker = self.server.url
 
@@ -65,6 +65,12 @@ class Script(ProcessCase):
                 self.work("--once", "q", "cat")
                 declared = [each for each in self.server.heard if b"\x08q.failed" in each]
                 self.assertEqual(b"x-delivery-limit" in declared[0], is_said)
+
+    def test_it_warns_that_lavinmq_can_lose_retries(self):
+        for product, count in ((b"LavinMQ", 1), (b"RabbitMQ", 0)):
+            with self.subTest(product=product):
+                self.serve({CONSUME: self.gives_a_task}, b"2.9.1", product)
+                self.assertEqual(self.work("--once", "q", "cat")[1].count("the broker is LavinMQ"), count)
 
     def test_a_channel_that_dies_while_the_worker_drains_takes_its_task_along(self):
         consumers = []

@@ -3,10 +3,12 @@
 #include <taskwire/table.hpp>
 
 #include <compare>
+#include <string_view>
 
 namespace taskwire::tools {
 
-/// A version of RabbitMQ; zeros are a broker that does not tell it, which counts as the oldest.
+/// A version of RabbitMQ; zeros are another product, or a broker that does not report its version.
+/// They count as the oldest.
 struct broker_version {
     unsigned major = 0;
     unsigned minor = 0;
@@ -17,5 +19,9 @@ struct broker_version {
 
 /// Reads `version` of the server's properties, `4.0.5` or `4.3.0-rc.1`.
 broker_version version_of(table_view server_properties);
+
+/// A warning for those who let tasks wait in retry or delay queues, if this broker is known to lose
+/// them; otherwise "".
+std::string_view dead_letter_warning(table_view server_properties);
 
 } // namespace taskwire::tools

@@ -1,5 +1,6 @@
 #include <worker/queue_setup.hpp>
 
+#include <broker/broker_version.hpp>
 #include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
 
@@ -34,6 +35,9 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
 
 asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue,
                                               const worker_options& options, reporter& say) {
+    const table server = co_await on.server_properties();
+    if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
+        say.warning_once(warning);
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
         auto flaw = co_await find_flaw(on, queue, options);

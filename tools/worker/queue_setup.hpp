@@ -12,8 +12,8 @@
 namespace taskwire::tools::worker {
 
 /// Creates the queue if it is missing and may be created, and adds its bindings. Returns why a
-/// worker cannot use it; nothing if it can. Safe to repeat.
-/// *Errors*: throws taskwire::error.
+/// worker cannot use it; nothing if it can. Warns of a broker that can lose retries. Safe to
+/// repeat. *Errors*: throws taskwire::error.
 asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue,
                                               const worker_options& options, reporter& say);
 
