@@ -15,6 +15,7 @@ import unittest
 import urllib.parse
 
 import worker_support
+from scripted_broker import Server
 from worker_support import PATIENCE_S, WorkerCase
 
 
@@ -115,6 +116,15 @@ class JsonLines(ScriptCase):
     def test_it_reads_only_lines_of_stdin(self):
         for other in (["-0"], ["body"], ["-f", __file__]):
             self.assertIn("--jsonl reads", self.feed(b"", *other, expect=64))
+
+
+class OtherBrokers(ScriptCase):
+    def test_it_warns_that_lavinmq_can_lose_delayed_tasks(self):
+        server = Server(version=b"2.9.1", product=b"LavinMQ")
+        self.addCleanup(server.stop)
+        self.broker = server.url
+        self.assertIn("the broker is LavinMQ", self.produce("--delay", "1m", "q", "task"))
+        self.assertNotIn("LavinMQ", self.produce("q", "task"))
 
 
 class Bindings(ScriptCase):

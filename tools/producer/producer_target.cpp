@@ -1,5 +1,6 @@
 #include <producer/producer.hpp>
 
+#include <broker/broker_version.hpp>
 #include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
 #include <cli/usage_error.hpp>
@@ -85,6 +86,11 @@ asio::awaitable<void> producer::find_queue() {
 asio::awaitable<void> producer::prepare_rungs(task_start start) {
     const auto times = needed_rungs(start, std::chrono::system_clock::now());
     const std::vector<planned_queue> rungs = plan_rungs(options_.queue, times);
+    if (!rungs.empty()) {
+        const table server = co_await client_.server_properties();
+        if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
+            says_.warning_once(warning);
+    }
     for (const planned_queue& rung : rungs) {
         std::string difference;
         try {
