@@ -18,10 +18,21 @@ void run(fuzz::input in) {
     fuzz::hold(later.has_value(), "a head has a limit");
     if (!asked || !later)
         return;
-    fuzz::hold(later->refusal == asked->refusal && later->path == asked->path,
+    fuzz::hold(later->refusal == asked->refusal && later->method == asked->method &&
+                   later->path == asked->path,
                "what follows the head changes nothing");
-    const std::string begin = std::string(asked->wants_body ? "GET " : "HEAD ").append(asked->path);
-    fuzz::hold(asked->refusal != 0 || (asked->path.starts_with('/') && bytes.starts_with(begin)),
+    if (asked->refusal != 0)
+        return;
+    std::string_view line = bytes.substr(bytes.find_first_not_of("\r\n"));
+    line = line.substr(0, line.find('\n'));
+    fuzz::hold(line.starts_with(std::string(asked->method) + ' '),
+               "the method is the one that was sent");
+    std::string_view target = line.substr(0, line.rfind(' ')).substr(asked->method.size() + 1);
+    target = target.substr(0, target.find('?'));
+    const bool is_asked_for = target.starts_with('/')
+                                  ? target == asked->path
+                                  : asked->path == "/" || target.ends_with(asked->path);
+    fuzz::hold(asked->path.starts_with('/') && is_asked_for,
                "the path is the one that was asked for");
 }
 

@@ -17,11 +17,28 @@ TEST_CASE("a request is read when its head is complete") {
     };
     CHECK(read("GET /ready HTTP/1.1\r\nHost: a\r\n").refusal == -1);
     CHECK(read("GET /ready?a=b HTTP/1.1\r\nHost: a\r\n\r\n").path == "/ready");
-    CHECK_FALSE(read("HEAD / HTTP/1.0\n\n").wants_body);
+    CHECK(read("HEAD / HTTP/1.0\n\n").method == "HEAD");
     CHECK(read("POST / HTTP/1.1\r\n\r\n").refusal == 405);
     CHECK(read("PRI * HTTP/2.0\r\n\r\n").refusal == 400);
-    CHECK(read("\n\n").refusal == 400);
+    CHECK(read("nonsense\n\n").refusal == 400);
     CHECK(read(std::string(8192, 'x')).refusal == 431);
+
+    SUBCASE("empty lines before it are skipped, up to the limit of the head") {
+        CHECK(read("\r\n\r\n").refusal == -1);
+        CHECK(read("\r\n\r\nGET /live HTTP/1.1\r\n\r\n").path == "/live");
+        CHECK(read(std::string(8192, '\n')).refusal == 431);
+    }
+    SUBCASE("its target may be in absolute form") {
+        CHECK(read("GET http://worker:80/live?a=/b HTTP/1.1\r\n\r\n").path == "/live");
+        CHECK(read("GET HTTPS://[::1]/live HTTP/1.1\r\n\r\n").path == "/live");
+        CHECK(read("GET http://worker?a=/live HTTP/1.1\r\n\r\n").path == "/");
+        CHECK(read("GET ftp://worker/live HTTP/1.1\r\n\r\n").refusal == 400);
+        CHECK(read("GET  HTTP/1.1\r\n\r\n").refusal == 400);
+    }
+    SUBCASE("only OPTIONS may ask about the whole server") {
+        CHECK(read("OPTIONS * HTTP/1.1\r\n\r\n").path == "/");
+        CHECK(read("GET * HTTP/1.1\r\n\r\n").refusal == 400);
+    }
 }
 
 TEST_CASE("an address is a port of loopback, a host and a port, or a path") {
@@ -67,6 +84,21 @@ TEST_CASE("a queue is judged by what lasts") {
         queue.on_refused(false);
         CHECK(queue.problem(begin + 3s).empty());
     }
+}
+
+TEST_CASE("a count that cannot be refreshed is unknown, and the queue is not blamed") {
+    queue_health queue(10s);
+    const queue_health::clock::time_point begin{1h};
+    queue.on_counts({7, 0}, {true}, begin); // no consumer, as a busy leader may say once
+    queue.on_asked(begin + 2s);
+    CHECK(queue.ready(begin + 4s) == 7);
+    CHECK_FALSE(queue.ready(begin + 5s));
+    CHECK(queue.problem(begin + 5s, probe_obstacle::alarm).empty());
+    CHECK(queue.problem(begin + 5s, probe_obstacle::pending_confirm)
+              .starts_with("cannot be checked"));
+    CHECK(queue.problem(begin + 5s, probe_obstacle::none) == "does not answer");
+    queue.on_counts({3, 1}, {true}, begin + 9s);
+    CHECK(queue.ready(begin + 9s) == 3);
 }
 
 TEST_CASE("a label is quoted, and a bucket includes its bound") {

@@ -3,6 +3,7 @@
 
 Usage: worker_health_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import email.utils
 import http.client
 import os
 import signal
@@ -97,6 +98,39 @@ class Probes(HealthCase):
         self.channel.basic_cancel(stuck)
         self.until_ready()
 
+    def test_slots_whose_failed_tasks_no_queue_takes(self):
+        self.channel.queue_declare(self.failed, durable=True,
+                                   arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
+        self.declare()
+        self.channel.basic_publish("", self.failed, b"old")
+        self.start("--health", self.socket, "--retry", "none", self.queue, "false")
+        self.until_ready()
+        self.publish(b"bad")
+        self.notices("slots that are stuck", "all slots are stuck")
+        self.assertIn("\ntaskwire_ready 0\n", self.check("/metrics")[1])
+        self.channel.queue_purge(self.failed)
+        self.until_ready()
+
+    def test_a_binding_is_restored_after_a_reconnect(self):
+        exchange = self.queue + "-events"
+        self.channel.exchange_declare(exchange, "fanout", durable=True)
+        self.addCleanup(self.channel.exchange_delete, exchange)
+        partition = Partition(self, urllib.parse.urlparse(self.broker).port)
+        self.inside = partition.inside
+        worker = self.watched("--bind", exchange + ":")
+        self.channel.exchange_delete(exchange)  # as a restart does to a transient one
+        partition.begin()
+        self.hear(worker, "connection lost")
+        partition.end()
+        problem = f"cannot restore --bind: exchange '{exchange}' does not exist"
+        until(lambda: self.check() == (1, problem + "\n"), "the reason")
+        self.hear(worker, problem + "; trying again")
+        self.channel.exchange_declare(exchange, "fanout", durable=True)
+        self.until_ready()
+        self.hear(worker, "--bind is restored")
+        self.channel.basic_publish(exchange, "", b"event")
+        self.gate.await_begun()
+
     def test_a_long_task_is_no_fault(self):
         self.given(b"long", b"waits", message_id="id")
         worker = self.watched("--ack-deadline", "1s", "--stall-after", "1s")
@@ -144,6 +178,33 @@ class Http(HealthCase):
         with open("/proc/net/tcp", encoding="ascii") as sockets:
             self.assertIn(f" 0100007F:{self.port:04X} 00000000:0000 0A", sockets.read())
 
+    def ask(self, request):
+        """Sends these bytes to the unix socket; returns the response."""
+        with socket.socket(socket.AF_UNIX) as to:
+            to.settimeout(PATIENCE_S)
+            to.connect(self.socket)
+            to.sendall(request)
+            response = http.client.HTTPResponse(to)
+            self.addCleanup(response.close)
+            response.begin()
+            return response
+
+    def test_requests_of_proxies_and_load_balancers(self):
+        self.given(b"task")
+        worker = self.watched()
+        haproxy = b"OPTIONS / HTTP/1.0\r\n\r\n"
+        for request in (haproxy, b"GET http://worker/ready HTTP/1.1\r\nHost: worker\r\n\r\n",
+                        b"\r\nGET /ready HTTP/1.1\r\nHost: worker\r\n\r\n"):
+            response = self.ask(request)
+            self.assertEqual((response.status, response.read()), (200, b"ok\n"), request)
+        date = email.utils.parsedate_to_datetime(response.headers["Date"])
+        self.assertEqual(response.headers["Date"], email.utils.format_datetime(date, usegmt=True))
+        self.assertAlmostEqual(date.timestamp(), time.time(), delta=PATIENCE_S)
+        self.gate.await_begun()
+        worker.terminate()
+        until(lambda: self.ask(haproxy).status == 503, "a draining worker")
+        self.assertEqual(self.ask(b"OPTIONS /live HTTP/1.0\r\n\r\n").status, 200)
+
     def test_check_is_still_the_name_of_a_queue(self):
         done = subprocess.run([worker_support.WORKER, "check", "--url", self.broker, "--must-exist", "cat"],
                               stderr=subprocess.PIPE, text=True)
@@ -184,6 +245,23 @@ class BrokerFaults(OwnBrokerCase, HealthCase):
         self.notices("a suspended broker", "no connection")
         self.node.wake()
         self.until_ready()
+
+    def test_a_memory_alarm(self):
+        self.given(b"bad", b"bad", b"good")
+        self.addCleanup(self.node.alarm, False)
+        self.node.alarm(True)
+        self.start("-j", "2", "--health", self.socket, self.queue, "--shell",
+                   f'[ "$(cat)" = bad ] || exit 0; {self.gate.shell()}; exit 65')
+        self.gate.await_begun(2)
+        until(lambda: "taskwire_tasks_ready{" in self.check("/metrics")[1], "the count")
+        self.gate.let_go()  # the broker blocks the connection of this task's copy
+        until(lambda: "taskwire_tasks_ready{" not in self.check("/metrics")[1], "no count", 15)
+        self.assertEqual(self.check(), (0, "ok\n"))
+        self.gate.let_go()
+        self.notices("slots that wait for an alarm", "all slots are stuck: the broker has a memory or disk alarm")
+        self.node.alarm(False)
+        self.until_ready()
+        until(lambda: f'taskwire_tasks_ready{{queue="{self.queue}"}} 0\n' in self.check("/metrics")[1], "a new count")
 
     @unittest.skipUnless(LONG, "it needs a cluster")
     def test_the_node_of_the_queue_is_down(self):

@@ -40,6 +40,19 @@ void carrier::end_turn(bool was_alone) {
     changed_.now();
 }
 
+/// Each connection has its own flag, because the end of a blocked connection is no "unblocked".
+connect_options carrier::next_connect_options() {
+    is_blocked_ = std::make_shared<bool>(false);
+    connect_options result = to_;
+    result.on_blocked = [is_blocked = is_blocked_,
+                         report = to_.on_blocked](bool blocked, std::string_view reason) {
+        *is_blocked = blocked;
+        if (report)
+            report(blocked, reason);
+    };
+    return result;
+}
+
 /// It may be lost while nobody uses it, and a task that goes back has only one attempt.
 void carrier::watch_connection() {
     is_lost_ = std::make_shared<bool>(false);
@@ -62,7 +75,8 @@ asio::awaitable<void> carrier::open_if_closed() {
         throw error(failure{make_error_code(errc::cancelled)});
     lacks_channel_ = false;
     try {
-        connection_ = co_await connection::connect(strand_, to_);
+        const connect_options to = next_connect_options();
+        connection_ = co_await connection::connect(strand_, to);
         watch_connection();
         if (has_ended_) // meanwhile; the connection would keep the program from ending
             throw error(failure{make_error_code(errc::cancelled)});

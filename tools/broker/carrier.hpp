@@ -66,6 +66,10 @@ class carrier {
     asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);
     asio::awaitable<broker_version> version();
 
+    /// True if the broker has stopped reading from the latest connection: a memory or disk alarm.
+    bool is_blocked() const { return is_blocked_ && *is_blocked_; }
+    /// True while a copy awaits its confirm. Requests wait behind it.
+    bool awaits_confirm() const { return publishing_count_ > 0; }
     /// True if the user may open no further channel.
     bool lacks_channel() const { return lacks_channel_; }
     /// Closes the connection until it is needed again.
@@ -94,14 +98,16 @@ class carrier {
     asio::awaitable<turn> take_turn(bool alone);
     void end_turn(bool was_alone);
     bool is_open() const { return publisher_ && !*is_lost_; }
+    connect_options next_connect_options();
     void watch_connection();
     asio::awaitable<void> open_if_closed();
 
     strand strand_;
     connect_options to_;
     connection connection_;
-    std::shared_ptr<bool> is_lost_; // that connection
-    publisher publisher_;           // null while there is no channel
+    std::shared_ptr<bool> is_lost_;    // that connection
+    std::shared_ptr<bool> is_blocked_; // the same
+    publisher publisher_;              // null while there is no channel
     wake_up changed_;
     std::uint64_t generation_ = 0; // of the channel
     std::size_t publishing_count_ = 0;

@@ -3,6 +3,8 @@
 #include <broker/queues.hpp>
 #include <units/duration.hpp>
 
+#include <taskwire/printable.hpp>
+
 #include <asio/post.hpp>
 #include <fmt/format.h>
 
@@ -71,11 +73,41 @@ void connection_watch::on(const client_event::recovered& event) {
     for (const auto* refused : {&event.failures, &event.refused_for_now})
         for (const auto& each : *refused)
             say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
+    is_binding_given_up_ = false;
+    binding_problem_ = explain_bindings(event.refused_for_now);
+    if (!binding_problem_.empty())
+        say_.warning(fmt::format("{}; trying again for {}", binding_problem_,
+                                 spell_duration(proto::recovery_options{}.retry_refused_for)));
+    if (const std::string problem = explain_bindings(event.failures); !problem.empty())
+        give_up_binding(problem);
 }
 
 void connection_watch::on(const client_event::completed& event) {
     for (const auto& each : event.failures)
         say_.detail(fmt::format("{}: {}", each.what, describe(each.why)));
+    if (const std::string problem = explain_bindings(event.failures); !problem.empty())
+        give_up_binding(problem);
+    if (!is_binding_given_up_ && !std::exchange(binding_problem_, {}).empty())
+        say_.info("--bind is restored");
+}
+
+/// Explains the first refusal of a binding; "" if there is none. A queue that is unavailable keeps
+/// its bindings, and is reported elsewhere.
+std::string connection_watch::explain_bindings(
+    std::span<const client_event::recovered::failure> refusals) const {
+    for (const auto& each : refusals)
+        if (each.what.starts_with("queue.bind") &&
+            proto::interruption_of(each.why) != proto::interruption::away)
+            return "cannot restore --bind: " + printable(advise(each.why, context_).problem);
+    return {};
+}
+
+void connection_watch::give_up_binding(const std::string& problem) {
+    is_binding_given_up_ = true;
+    binding_problem_ = problem;
+    say_.error(problem, fmt::format("fix that, then restart {}; until then the queue may miss "
+                                    "messages from the exchange",
+                                    context_.tool));
 }
 
 /// In one clause, which does not repeat that the connection is lost.

@@ -13,12 +13,14 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 
 namespace taskwire::tools {
 
 /// A watch on a client's connection. It reports an outage on stderr: once when it begins, however
-/// many attempts there are, and once when it is over. The same for a queue whose node is down.
+/// many attempts there are, and once when it is over. The same for a queue whose node is down,
+/// and for a binding that the client cannot restore.
 /// *Lifetimes*: it must outlive the client's io_context's run; the reporter is borrowed.
 /// *Thread safety*: none; everything on the client's strand.
 class connection_watch {
@@ -34,6 +36,9 @@ class connection_watch {
     void on_ended();
 
     bool is_connected() const { return is_connected_; }
+
+    /// Why a binding of --bind is missing since the last reconnect; "" if none is.
+    const std::string& binding_problem() const { return binding_problem_; }
 
     /// The queue is away (see is_away) or back. Returns false if it has been away for longer than
     /// --reconnect allows. `queue`, here and below: "" is that of the context.
@@ -55,6 +60,8 @@ class connection_watch {
     void on(const client_event::waiting& event);
     void on(const client_event::recovered& event);
     void on(const client_event::completed& event);
+    std::string explain_bindings(std::span<const client_event::recovered::failure> refusals) const;
+    void give_up_binding(const std::string& problem);
     asio::awaitable<bool> reconnected();
     std::string explain(const close_reason& why) const;
     std::string for_how_long() const;
@@ -64,6 +71,8 @@ class connection_watch {
     advice_context context_;
     std::optional<std::chrono::milliseconds> wait_max_;
     wake_up changed_;
+    std::string binding_problem_;
+    bool is_binding_given_up_ = false; // until the next connection
     std::uint64_t loss_count_ = 0;
     bool is_connected_ = false;
     bool has_ended_ = false;

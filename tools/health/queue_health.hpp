@@ -16,6 +16,14 @@ struct queue_use {
     std::uint64_t delivery_count = 0;
 };
 
+/// What keeps the worker's questions from reaching any queue. They share a connection with the
+/// copies of tasks.
+enum class probe_obstacle {
+    none,
+    alarm,           // the broker has blocked that connection; deliveries go on
+    pending_confirm, // of a copy
+};
+
 /// The verdict, by a queue's counts, whether the worker really gets its tasks. It has no I/O and no
 /// clock.
 /// *Thread safety*: none.
@@ -25,6 +33,8 @@ class queue_health {
 
     /// A busy leader answers late, or with zeros; see may_lack_leader.
     static constexpr std::chrono::seconds doubt_time{3};
+    /// The pause between two rounds of questions.
+    static constexpr std::chrono::seconds count_interval{2};
 
     /// `stall_time`: for so long tasks may be ready while a slot is idle; 0: for ever.
     explicit queue_health(std::chrono::milliseconds stall_time) : stall_time_(stall_time) {}
@@ -35,10 +45,17 @@ class queue_health {
     void on_refused(bool is_its_fault);
 
     /// To follow the queue's name; "" if all is well.
-    std::string problem(clock::time_point now) const;
-    std::optional<std::uint32_t> ready() const { return ready_; }
+    std::string problem(clock::time_point now, probe_obstacle obstacle = {}) const;
+    /// The number of ready tasks; nothing if the last count has failed or is stale.
+    std::optional<std::uint32_t> ready(clock::time_point now) const {
+        return is_stale(now) ? std::nullopt : ready_;
+    }
 
   private:
+    bool is_stale(clock::time_point now) const {
+        return now - counted_at_ >= count_interval + doubt_time;
+    }
+
     std::chrono::milliseconds stall_time_;
     std::optional<clock::time_point> silent_since_;
     std::optional<clock::time_point> dropped_since_;

@@ -1,14 +1,14 @@
 #include <health/server.hpp>
 
-#include <health/request.hpp>
-
 #include <asio/write.hpp>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <array>
+#include <ctime>
 #include <filesystem>
 #include <utility>
 
@@ -37,9 +37,11 @@ std::string_view phrase_of(int status) {
 /// The version in the type is that of Prometheus's text format.
 std::string encode(const response& what, bool with_body) {
     return fmt::format(
-        "HTTP/1.1 {} {}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
-        "Content-Length: {}\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n{}",
-        what.status, phrase_of(what.status), what.text.size(), with_body ? what.text : "");
+        "HTTP/1.1 {} {}\r\nDate: {:%a, %d %b %Y %H:%M:%S} GMT\r\n"
+        "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
+        "Content-Length: {}\r\nAllow: GET, HEAD, OPTIONS\r\nConnection: close\r\n\r\n{}",
+        what.status, phrase_of(what.status), fmt::gmtime(std::time(nullptr)), what.text.size(),
+        with_body ? what.text : "");
 }
 
 /// The listener of a suspended worker may take no further connection, so this must not wait.
@@ -98,9 +100,8 @@ void server::read(const std::shared_ptr<visit>& from) {
         const auto asked = parse_request({from->head.data(), from->size});
         if (!asked)
             return read(from);
-        from->answer =
-            encode(asked->refusal != 0 ? response{asked->refusal} : respond_(asked->path),
-                   asked->wants_body);
+        from->answer = encode(asked->refusal != 0 ? response{asked->refusal} : respond_(*asked),
+                              asked->method != "HEAD");
         asio::async_write(from->socket, asio::buffer(from->answer),
                           [this, from](std::error_code, std::size_t) { end(from); });
     });

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <health/address.hpp>
+#include <health/request.hpp>
 
 #include <asio/basic_socket_acceptor.hpp>
 #include <asio/steady_timer.hpp>
@@ -11,7 +12,6 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <string_view>
 
 namespace taskwire::tools::health {
 
@@ -20,13 +20,13 @@ struct response {
     std::string text = {};
 };
 
-/// The least HTTP server that answers a GET: one request a connection, plain text. It runs on the
+/// The least HTTP server that answers a probe: one request a connection, plain text. It runs on the
 /// worker's event loop, so an answer proves that this turns.
 /// *Lifetimes*: it must outlive the run of its event loop.
 /// *Thread safety*: none; everything on the executor.
 class server {
   public:
-    using responder = std::function<response(std::string_view path)>;
+    using responder = std::function<response(const request&)>;
 
     /// A further one ends the oldest: clients that say nothing cannot keep a probe out.
     static constexpr std::size_t visit_count_max = 64;

@@ -15,7 +15,9 @@
 namespace taskwire::tools::worker {
 namespace {
 
-constexpr std::chrono::seconds count_interval{2};
+constexpr std::chrono::seconds slot_check_interval{1};
+/// A healthy broker confirms a copy sooner.
+constexpr std::chrono::seconds stuck_time_max{3};
 constexpr std::chrono::seconds plain_interval{10};
 constexpr std::size_t plain_width = 1000;
 
@@ -33,12 +35,13 @@ lookout::lookout(const strand& executor, const worker_options& options, reporter
       queues_(options.queues.size(), health::queue_health(options.stall_time)),
       ticker_(executor, say),
       next_count_(executor),
+      next_slot_check_(executor),
       next_report_(executor) {
     for (const queue_choice& each : options.queues)
         metrics_.add_queue(each.name);
     if (const auto& where = options.health_address) {
         try {
-            server_.emplace(executor, *where, [this](auto path) { return respond(path); });
+            server_.emplace(executor, *where, [this](const auto& asked) { return respond(asked); });
         } catch (const std::system_error& fault) {
             throw usage_error(fmt::format("--health: cannot listen on {}: {}; give another address",
                                           where->text(), fault.code().message()),
@@ -58,6 +61,8 @@ void lookout::on_working() {
                   });
     if (server_ || is_plain || say_.line().enabled())
         asio::co_spawn(strand_, count_tasks(), escalate);
+    if (server_ || manager_)
+        asio::co_spawn(strand_, watch_slots(), escalate);
 }
 
 void lookout::on_draining() {
@@ -70,6 +75,7 @@ void lookout::on_closing() {
     is_closing_ = true;
     ticker_.stop();
     next_count_.now();
+    next_slot_check_.now();
 }
 
 void lookout::stop() {
@@ -84,6 +90,8 @@ void lookout::stop() {
 
 void lookout::on_event(const desk::task_event& what) {
     metrics_.on_event(what);
+    if (what.what == desk::task_event::kind::over || what.what == desk::task_event::kind::delayed)
+        stuck_since_.reset();
     if (what.what == desk::task_event::kind::written)
         return counts_.add_written(what.count, clock::now());
     if (what.what == desk::task_event::kind::over)
@@ -130,7 +138,7 @@ std::string lookout::status(std::size_t width) {
     if (counts_.retried() > 0)
         now.retried = counts_.retried();
     for (const health::queue_health& each : queues_)
-        if (const auto count = each.ready())
+        if (const auto count = each.ready(clock::now()))
             now.ready = now.ready.value_or(0) + *count;
     return render(now, width);
 }
@@ -165,7 +173,7 @@ asio::awaitable<void> lookout::count_tasks() {
             if (connection_.is_connected())
                 co_await count_tasks_of(queue);
         if (!is_closing_)
-            co_await next_count_.wait_for(count_interval);
+            co_await next_count_.wait_for(health::queue_health::count_interval);
     }
 }
 
@@ -180,8 +188,32 @@ asio::awaitable<void> lookout::count_tasks_of(std::size_t queue) {
                                   crew_.queues()[queue].delivery_count},
                                  clock::now());
     } catch (const error& refusal) {
-        queues_[queue].on_refused(refusal.code() == reply_code::not_found || is_away(refusal));
+        const bool is_unavailable = refusal.code() == reply_code::not_found || is_away(refusal);
+        queues_[queue].on_refused(is_unavailable && !by_.is_blocked());
     }
+}
+
+health::probe_obstacle lookout::probe_obstacle() const {
+    if (by_.is_blocked())
+        return health::probe_obstacle::alarm;
+    return by_.awaits_confirm() ? health::probe_obstacle::pending_confirm
+                                : health::probe_obstacle::none;
+}
+
+/// Apart from count_tasks(), which may wait behind the very copy that holds a slot.
+asio::awaitable<void> lookout::watch_slots() {
+    while (!is_closing_) {
+        if (!crew_.tasks().is_stuck())
+            stuck_since_.reset();
+        else if (!stuck_since_)
+            stuck_since_ = clock::now();
+        co_await next_slot_check_.wait_for(slot_check_interval);
+    }
+}
+
+bool lookout::is_stuck() const {
+    return stuck_since_ && clock::now() - *stuck_since_ >= stuck_time_max &&
+           crew_.tasks().is_stuck();
 }
 
 std::string lookout::why_not_live() const {
@@ -193,19 +225,28 @@ std::string lookout::why_not_ready() const {
         return why_not_live();
     if (!crew_.tasks().takes_tasks())
         return "ending: it takes no more tasks";
+    if (is_stuck())
+        return by_.is_blocked() ? "all slots are stuck: the broker has a memory or disk alarm"
+                                : "all slots are stuck: their tasks cannot be started or moved to "
+                                  "another queue; see the log";
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
         const std::string& name = options_.queues[queue].name;
-        const std::string problem =
-            connection_.awaits_queue(name) ? "is away" : queues_[queue].problem(clock::now());
+        const std::string problem = connection_.awaits_queue(name)
+                                        ? "is away"
+                                        : queues_[queue].problem(clock::now(), probe_obstacle());
         if (!problem.empty())
             return fmt::format("queue '{}' {}", name, problem);
     }
+    if (!connection_.binding_problem().empty())
+        return connection_.binding_problem();
     if (phase_ != health::service_phase::ready)
         return "starting";
     return crew_.tasks().is_paused() ? "paused: every task fails" : "";
 }
 
-health::response lookout::respond(std::string_view path) const {
+health::response lookout::respond(const health::request& asked) const {
+    const bool is_default_check = asked.method == "OPTIONS" && asked.path == "/"; // of HAProxy
+    const std::string_view path = is_default_check ? "/ready" : asked.path;
     if (path == "/live" || path == "/ready") {
         const std::string problem = path == "/live" ? why_not_live() : why_not_ready();
         return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n"};
@@ -219,7 +260,7 @@ health::response lookout::respond(std::string_view path) const {
                          .is_connected = connection_.is_connected(),
                          .is_ready = why_not_ready().empty()};
     for (const health::queue_health& each : queues_)
-        state.ready_tasks.push_back(state.is_connected ? each.ready() : std::nullopt);
+        state.ready_tasks.push_back(state.is_connected ? each.ready(now) : std::nullopt);
     return {200, metrics_.render(state)};
 }
 

@@ -49,12 +49,15 @@ class lookout {
     void log(const desk::task_event& what);
     asio::awaitable<void> count_tasks();
     asio::awaitable<void> count_tasks_of(std::size_t queue);
+    health::probe_obstacle probe_obstacle() const;
+    asio::awaitable<void> watch_slots();
+    bool is_stuck() const;
     std::string status(std::size_t width);
     std::size_t slot_count() const { return options_.command.empty() ? 1 : options_.jobs; }
     /// Both are "" if all is well.
     std::string why_not_live() const;
     std::string why_not_ready() const;
-    health::response respond(std::string_view path) const;
+    health::response respond(const health::request& asked) const;
     void report();
 
     strand strand_;
@@ -70,6 +73,8 @@ class lookout {
     health::service_manager manager_;
     status_ticker ticker_;
     wake_up next_count_;
+    wake_up next_slot_check_;
+    std::optional<clock::time_point> stuck_since_;
     asio::steady_timer next_report_;
     health::service_phase phase_ = health::service_phase::starting;
     bool is_closing_ = false;
