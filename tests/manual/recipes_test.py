@@ -2,6 +2,7 @@
 
 Usage: recipes_test.py PRODUCER WORKER BROKER_DIR
 """
+import concurrent.futures
 import os
 import pathlib
 import re
@@ -17,6 +18,15 @@ import yaml
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
 _, WORKER, BROKER_DIR = (os.path.abspath(sys.argv.pop(1)) for _ in range(3))
+FRAMES = [str(each) for each in range(30)]
+RENDER = """#!/bin/sh
+frame=$(cat)
+echo "$frame" >>rendered
+case $frame in
+    bad) exit 65 ;;
+    bad-then-stop) kill -TERM $PPID; exit 65 ;;
+esac
+"""
 
 
 def blocks(language):
@@ -79,16 +89,51 @@ class Recipes(unittest.TestCase):
             self.assertEqual(self.shell(line), shown, line)
         print(f"{len(blocks('console'))} sessions, {len(steps)} commands")
 
-    def test_the_job_fits_its_schema_and_its_pods_end(self):
-        job = as_model(yaml.safe_load(*blocks("yaml")), "V1Job").spec
-        self.shell("seq 10 40 | taskwire-producer --create frames")
-        pods = [subprocess.Popen([WORKER, *job.template.spec.containers[0].args], env=self.env,
-                                 stdout=subprocess.PIPE, text=True) for _ in range(job.parallelism)]
-        for each in pods:
-            self.addCleanup(each.kill)
-        printed = "".join(each.communicate(timeout=60)[0] for each in pods)
-        self.assertEqual(sorted(printed.splitlines()), [f"frame {each}" for each in range(10, 41)])
-        self.assertEqual({each.returncode for each in pods}, {0})
+    def run_pod(self, pod):
+        """Runs the containers in order; returns the first exit status that is not 0, or else 0."""
+        for each in (*pod.init_containers, *pod.containers):
+            status = subprocess.run([*(each.command or [WORKER]), *each.args], cwd=self.home, timeout=60,
+                                    env=self.env, stderr=subprocess.DEVNULL).returncode
+            if status != 0:
+                break
+        return status
+
+    def run_job(self, *bodies):
+        """Plays Kubernetes' controller of an indexed Job; returns the Job's final condition."""
+        manifest = yaml.safe_load(*blocks("yaml"))
+        # These two fields are newer than the schema of Debian's client.
+        retry_count = manifest["spec"].pop("backoffLimitPerIndex")
+        eviction, failure = manifest["spec"].pop("podFailurePolicy")["rules"]
+        self.assertEqual(eviction, {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]})
+        self.assertEqual((failure["action"], failure["onExitCodes"]["operator"]), ("FailIndex", "In"))
+        job = as_model(manifest, "V1Job").spec
+        self.assertEqual((job.completion_mode, job.template.spec.restart_policy), ("Indexed", "Never"))
+
+        def index_succeeds(_index):
+            for _ in range(1 + retry_count):
+                status = self.run_pod(job.template.spec)
+                if status == 0 or status in failure["onExitCodes"]["values"]:
+                    break
+            return status == 0
+
+        render = self.home / "render"
+        render.write_text(RENDER)
+        render.chmod(0o755)
+        self.addCleanup(self.shell, "taskwire-worker failed frames rm all --yes")
+        self.shell(f"taskwire-producer --create frames {' '.join(bodies)}")
+        with concurrent.futures.ThreadPoolExecutor(job.parallelism) as pool:
+            is_complete = all(list(pool.map(index_succeeds, range(job.completions))))
+        self.assertEqual(sorted((self.home / "rendered").read_text().split()), sorted(bodies))
+        return "Complete" if is_complete else "Failed"
+
+    def test_the_job_is_complete_if_all_tasks_succeed(self):
+        self.assertEqual(self.run_job(*FRAMES), "Complete")
+
+    def test_the_job_runs_all_tasks_and_fails_if_one_fails(self):
+        self.assertEqual(self.run_job("bad", *FRAMES), "Failed")
+
+    def test_the_job_fails_if_a_task_fails_in_a_pod_that_dies(self):
+        self.assertEqual(self.run_job("bad-then-stop", *FRAMES), "Failed")
 
     def test_the_line_for_cron(self):
         self.shell('taskwire-producer --create reports sales; echo "$AMQP_URL" >.amqp-url; cp /bin/cat report')
