@@ -45,6 +45,9 @@ A task whose command exits with 0 is done. One whose command fails is tried agai
 1 min, 10 min and 1 h; then it is kept in QUEUE.failed, with the reasons in its headers. One whose
 worker dies is delivered again; after three times it has failed, too. A missing QUEUE is created.
 A task that was published with --delay or --at does not begin before its time.
+
+Without a command, a task is acknowledged once it is written to stdout: if the reader of a pipe
+dies, the tasks in the pipe are lost. Make the reader the COMMAND instead; --batch gives it many.
 )";
 
 constexpr const char* ending_text = R"(
