@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <sstream>
 
 namespace taskwire::tools::checking {
@@ -26,12 +27,14 @@ constexpr std::size_t answer_size_max = std::size_t{16} << 20U;
 
 constexpr const char* purpose = "ask a worker with --health how it is";
 constexpr const char* introduction = R"(
+  taskwire-worker check 8080
   taskwire-worker check http://127.0.0.1:8080/ready
   taskwire-worker check unix:/run/mails.sock:/live
 
-Usage: taskwire-worker check URL [OPTIONS]
+Usage: taskwire-worker check ADDRESS [OPTIONS]
 
-It prints the answer. A URL without a path asks for /ready.
+It prints the answer. ADDRESS is what --health takes, or a URL. Without a path, or with / alone, it
+asks for /ready. To work on a queue named check, put -- before that name.
 )";
 constexpr const char* ending_text = R"(
 Exit status: 0 the answer is 200; 1 it is another, or there is none; 64 wrong usage.
@@ -54,14 +57,31 @@ command_table table_of(question& out) {
             .ending = ending_text};
 }
 
-void parse_url(std::string_view url, question& out) {
-    const bool is_local = url.starts_with(local);
-    url.remove_prefix(is_local ? 0 : http.size());
-    const std::size_t end = is_local ? url.find(":/", local.size()) : url.find('/');
-    if (const auto fault = health::parse_address(url.substr(0, end), out.where); !fault.empty())
-        throw usage_error("URL: " + fault);
-    if (end != std::string_view::npos && !url.ends_with('/'))
-        out.path = url.substr(url.find('/', end));
+/// Where the address ends and the HTTP path follows: `HOST:PORT/PATH` or `SOCKET:/PATH`.
+std::size_t find_address_end(std::string_view text) {
+    std::error_code ignored;
+    if (std::filesystem::is_socket(text, ignored))
+        return std::string_view::npos;
+    if (text.starts_with(local))
+        return text.find(":/", local.size());
+    const std::string_view head = text.substr(0, text.find('/'));
+    health::address tcp;
+    const bool is_host_and_port =
+        head.find(':') != std::string_view::npos && health::parse_address(head, tcp).empty();
+    return is_host_and_port ? text.find('/') : text.find(":/");
+}
+
+/// *Errors*: returns what is wrong, "" if nothing is.
+std::string parse_target(std::string_view text, question& out) {
+    const bool is_http = text.starts_with(http);
+    text.remove_prefix(is_http ? http.size() : 0);
+    const std::size_t end = is_http ? text.find('/') : find_address_end(text);
+    if (end != std::string_view::npos) {
+        const std::string_view path = text.substr(text.find('/', end));
+        if (path != "/")
+            out.path = path;
+    }
+    return health::parse_address(text.substr(0, end), out.where);
 }
 
 /// Returns the whole response. *Errors*: throws std::system_error.
@@ -88,9 +108,17 @@ std::string ask(const question& what) {
 } // namespace
 
 bool is_meant(const std::vector<std::string>& arguments) {
-    return arguments.size() > 1 && arguments[0] == "check" &&
-           (arguments[1].starts_with(http) || arguments[1].starts_with(local) ||
-            arguments[1] == "--help" || arguments[1] == "-h");
+    if (arguments.size() < 2 || arguments[0] != "check")
+        return false;
+    const std::string& next = arguments[1];
+    question ignored;
+    if (next.starts_with('-'))
+        return table_of(ignored).find(next.substr(0, next.find('='))) != nullptr;
+    if (next.starts_with(http) || next.starts_with(local))
+        return true;
+    std::error_code missing;
+    const bool is_command = std::filesystem::is_regular_file(next, missing);
+    return !is_command && parse_target(next, ignored).empty();
 }
 
 int run(const std::vector<std::string>& arguments) {
@@ -102,8 +130,9 @@ int run(const std::vector<std::string>& arguments) {
         return EXIT_SUCCESS;
     }
     if (line.operands.size() != 1)
-        throw usage_error("check takes one URL");
-    parse_url(line.operands.front(), what);
+        throw usage_error("check takes one ADDRESS");
+    if (const std::string fault = parse_target(line.operands.front(), what); !fault.empty())
+        throw usage_error("ADDRESS: " + fault);
     try {
         const std::string answer = ask(what);
         const std::size_t head_size = answer.find("\r\n\r\n");

@@ -7,7 +7,8 @@
 
 namespace taskwire::tools::checking {
 
-/// True for `check URL` and `check --help`; any other `check` is the name of a queue.
+/// True if `check` is followed by an address or by one of its own options. Any other `check` is the
+/// name of a queue; a path is its command if it names a regular file.
 bool is_meant(const std::vector<std::string>& arguments);
 
 /// `taskwire-worker check`, with the arguments behind that word: returns the exit status, or throws
