@@ -1,3 +1,5 @@
+#include "scoped_environment.hpp"
+
 #include <worker/options.hpp>
 #include <worker/supply_options.hpp>
 
@@ -30,6 +32,15 @@ std::string complaint(const std::vector<std::string>& arguments) {
 }
 
 using words = std::vector<std::string>;
+
+words queue_names(const words& arguments) {
+    const worker_options options = parse(arguments);
+    words names;
+    names.reserve(options.queues.size());
+    for (const queue_choice& each : options.queues)
+        names.push_back(each.name);
+    return names;
+}
 
 } // namespace
 
@@ -261,6 +272,45 @@ TEST_SUITE("the supply of tasks") {
         CHECK(parse({"q", "--", "cmd"}).queues.at(0).name == "q");
         CHECK(parse({"--", "cmd"}).queues.at(0).name == "other");
         ::unsetenv("TASKWIRE_QUEUE");
+    }
+
+    TEST_CASE("--queue and its variable take a list") {
+        CHECK(queue_names({"--queue", "a, b", "--queue", "c"}) == words{"a", "b", "c"});
+        CHECK(complaint({"--queue", "a,"}) == "--queue must not be empty");
+        CHECK(complaint({"--queue", "a,a"}) == "--queue a is given twice");
+        const scoped_environment list("TASKWIRE_QUEUE", "a:2,b:1");
+        CHECK(queue_names({}) == words{"a", "b"});
+        CHECK(parse({"--", "cmd"}).jobs == 3);
+        CHECK(complaint({"--shell", "true", "--", "q"}).starts_with("QUEUE conflicts with"));
+    }
+
+    TEST_CASE("a name may contain a comma") {
+        CHECK(queue_names({"a,b"}) == words{"a,b"});
+        CHECK(queue_names({"--queue", R"(a\,b:2,c\\,d,e\f)"}) == words{"a,b", R"(c\,d)", R"(e\f)"});
+    }
+
+    TEST_CASE("--instance is the default queue, without systemd's escapes") {
+        CHECK(queue_names({"--instance=mail-out"}) == words{"mail-out"});
+        CHECK(queue_names({R"(--instance=a\x2db\x2c\xc3\xa4:2)"}) == words{"a-b,ä:2"});
+        CHECK(queue_names({R"(--instance=\x5cx20\xg1\x2)"}) == words{R"(\x20\xg1\x2)"});
+        CHECK(queue_names({"--instance=all", "--queue", "a,b"}) == words{"a", "b"});
+        CHECK(parse({"--instance=a", "--", "cmd"}).command == words{"cmd"});
+        CHECK(complaint({R"(--instance=a\x0a)"}).starts_with("QUEUE must not"));
+    }
+
+    TEST_CASE("--instance limits a stop, unless --drain-timeout is given") {
+        CHECK(parse({"--instance=a"}).drain_timeout == std::chrono::seconds{60});
+        CHECK(parse({"--instance=a", "--drain-timeout=1h"}).drain_timeout == std::chrono::hours{1});
+    }
+
+    TEST_CASE("--require-command takes either kind of command") {
+        CHECK(complaint({"--require-command", "q"}).starts_with("a command is required"));
+        CHECK(complaint({"--require-command", "q", "cmd"}) == "none");
+        CHECK(complaint({"--require-command", "q", "--shell", "cmd"}) == "none");
+    }
+
+    TEST_CASE("a URL is no command") {
+        CHECK(complaint({"q", "amqp://me:secret@host"}) == "a URL needs --url before it");
     }
 
     TEST_CASE("a rate is a count and a time") {

@@ -22,6 +22,8 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::uint64_t lost_run_count_limit = 20; // beyond that RabbitMQ 4 drops the task
+/// The unit cannot pass this itself: an argument or a variable would override the config file.
+constexpr std::chrono::seconds instance_drain_timeout{60};
 
 constexpr const char* purpose = "work on the tasks of a RabbitMQ queue";
 constexpr const char* introduction = R"(
@@ -39,7 +41,7 @@ Usage: taskwire-worker [OPTIONS] QUEUE [--] COMMAND [ARG...]
        taskwire-worker [OPTIONS] --queue NAME[:N]... [-- COMMAND [ARG...]]
        taskwire-worker failed QUEUE ls|show|retry|rm   tasks that have failed; failed --help
        taskwire-worker topology QUEUE                  its queues; topology --help
-       taskwire-worker check URL                       ask --health; check --help
+       taskwire-worker check ADDRESS                   ask --health; check --help
 
 A task whose command exits with 0 is done. One whose command fails is tried again after 1 s, 10 s,
 1 min, 10 min and 1 h; then it is kept in QUEUE.failed, with the reasons in its headers. One whose
@@ -88,6 +90,7 @@ struct raw_options {
     std::string shell_line;
     std::string failed_queue;
     raw_supply supply;
+    bool requires_command = false;
     bool passes_url = false;
     bool once = false;
 };
@@ -116,6 +119,9 @@ option_group task_options(worker_options& out, raw_options& raw) {
         {{"-j,--jobs", takes::parsed("N", out.jobs, parse_jobs, std::to_string(out.jobs), {"auto"}),
           "commands that run at a time ({default}); auto: one per processor"},
          {"--shell", takes::text("LINE", raw.shell_line), "the command, as a line of shell"},
+         {"--require-command", takes::nothing(raw.requires_command),
+          "refuse to start without COMMAND or --shell, instead of printing and acknowledging the "
+          "tasks"},
          {"-I,--replace", takes::text_or_empty("STRING", out.body_placeholder),
           "what stands for the body in ARGs ({default}); '': nothing in ARGs is replaced"},
          {"--final-newline", takes::nothing(out.final_newline),
@@ -272,10 +278,19 @@ void name_failed_queues(worker_options& options, std::string choice) {
     }
 }
 
+[[noreturn]] void refuse_missing_command(const std::string& config) {
+    throw usage_error(config.empty() ? "a command is required: give COMMAND or --shell"
+                                     : fmt::format("a command is required: add `shell = LINE` to "
+                                                   "{}, before the first section or under [worker]",
+                                                   config));
+}
+
 void complete(worker_options& options, const raw_options& raw, bool has_shell_line) {
     if (options.queues.front().name.empty())
         throw usage_error("QUEUE is missing");
     check_queue(options.queues.front().name);
+    if (!options.command.empty())
+        refuse_url(options.command.front()); // later messages would show its password
     if (has_shell_line) {
         if (!options.command.empty()) {
             throw usage_error(fmt::format("--shell is the command; '{}' is one too many",
@@ -287,6 +302,10 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
     } else if (!options.command.empty() && options.command.front().empty()) {
         throw usage_error("COMMAND is empty");
     }
+    if (raw.requires_command && options.command.empty())
+        refuse_missing_command(options.shared.config);
+    if (!raw.supply.instance.empty() && !options.drain_timeout)
+        options.drain_timeout = instance_drain_timeout;
     if (raw.once) {
         if (options.task_count_max.value_or(1) != 1)
             throw usage_error("--once is --max-tasks 1");

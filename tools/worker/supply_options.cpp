@@ -2,10 +2,12 @@
 
 #include <cli/option_value.hpp>
 #include <cli/takes.hpp>
+#include <cli/text_file.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <string_view>
 
 namespace taskwire::tools::worker {
@@ -30,18 +32,64 @@ std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interv
     return interval > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
 }
 
+/// Splits a value of --queue at its commas, except at `\,`. Blanks around a comma are dropped.
+std::vector<std::string> split_queue_list(std::string_view list) {
+    std::vector<std::string> items;
+    std::size_t start = 0;
+    for (std::size_t at = 0; at < list.size(); ++at) {
+        if (list[at] == ',' && (at == 0 || list[at - 1] != '\\')) {
+            items.emplace_back(trimmed(list.substr(start, at - start)));
+            start = at + 1;
+        }
+    }
+    items.emplace_back(items.empty() ? list : trimmed(list.substr(start)));
+    return items;
+}
+
+std::string unescape_commas(std::string name) {
+    for (auto at = name.find("\\,"); at != std::string::npos; at = name.find("\\,", at + 1))
+        name.erase(at, 1);
+    return name;
+}
+
+/// Decodes systemd's `\xNN`. Unlike its %I this keeps '-', which is common in queue names.
+std::string unescape_instance(std::string name) {
+    constexpr std::size_t escape_size = 4;
+    for (auto at = name.find("\\x"); at != std::string::npos; at = name.find("\\x", at + 1)) {
+        const std::string digits = name.substr(at + 2, 2);
+        const char* const end = digits.data() + digits.size();
+        unsigned char byte = 0;
+        if (digits.size() == 2 && std::from_chars(digits.data(), end, byte, 16).ptr == end)
+            name.replace(at, escape_size, 1, static_cast<char>(byte));
+    }
+    return name;
+}
+
 /// A name may have colons, too.
 queue_choice parse_queue(const std::string& text) {
     const std::size_t colon = text.find_last_not_of(decimal_digits);
     if (colon == std::string::npos || text[colon] != ':')
-        return {text};
+        return {unescape_commas(text)};
     std::uint64_t weight = 0;
     if (!parse_number(text.substr(colon + 1), {1, job_count_max}, weight).empty()) {
         throw usage_error(fmt::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
                                       "name, write {0}:1",
                                       text, job_count_max));
     }
-    return {text.substr(0, colon), static_cast<std::uint32_t>(weight)};
+    return {unescape_commas(text.substr(0, colon)), static_cast<std::uint32_t>(weight)};
+}
+
+/// Adds one item of --queue; returns its weight.
+std::uint32_t add_queue(const std::string& text, worker_options& out) {
+    refuse_url(text);
+    const queue_choice next = parse_queue(text);
+    if (const std::string fault = fault_of_name(next.name); !fault.empty())
+        throw usage_error("--queue " + fault);
+    if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
+        throw usage_error(fmt::format("--queue {} is given twice", next.name));
+    if (out.is_strict && next.weight > 1)
+        throw usage_error("--strict goes by the order of the queues: leave out their weights");
+    return out.queues.emplace_back(next).weight;
 }
 
 void check_batch(const worker_options& options) {
@@ -63,8 +111,12 @@ void check_batch(const worker_options& options) {
 option_group supply_options(worker_options& out, raw_supply& raw) {
     return {"Queues, rate and batches",
             {{"--queue", takes::texts("NAME[:N]", raw.queues),
-              "instead of QUEUE, and as often as you like: queues that have tasks share the slots "
+              "instead of QUEUE; repeat it or give a list, a:4,b (\\, is a comma in a name). "
+              "Queues that have tasks share the slots "
               "by their weights N (1), whose sum is the default of --jobs"},
+             {"--instance", takes::text("NAME", raw.instance),
+              "for the %i of a systemd unit: the default queue, with \\xNN decoded; also makes 60s "
+              "the default of --drain-timeout"},
              {"--strict", takes::nothing(out.is_strict),
               "take from a --queue only while those before it are empty"},
              {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
@@ -84,7 +136,8 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
     const auto is_word = [](const std::string& each) { return !each.empty() && each != "--"; };
     const bool has_early_operand = std::ranges::count_if(line.operands, is_word) >
                                    std::count_if(dashes, arguments.end(), is_word);
-    if (raw.queues.empty() || (has_early_operand && !line.typed.contains("--queue"))) {
+    const bool has_queue_option = !raw.queues.empty() || !raw.instance.empty();
+    if (!has_queue_option || (has_early_operand && !line.typed.contains("--queue"))) {
         out.queues = {{line.operands.front()}};
         out.command.assign(line.operands.begin() + 1, line.operands.end());
         return;
@@ -93,18 +146,18 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
         throw usage_error("with --queue, each queue needs a --queue, and COMMAND a -- before it");
     if (dashes != arguments.end())
         out.command.assign(dashes + 1, arguments.end());
-    std::size_t weight = 0;
-    for (const std::string& each : raw.queues) {
-        refuse_url(each);
-        const queue_choice next = parse_queue(each);
-        if (const std::string fault = fault_of_name(next.name); !fault.empty())
-            throw usage_error("--queue " + fault);
-        if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
-            throw usage_error(fmt::format("--queue {} is given twice", next.name));
-        if (out.is_strict && next.weight > 1)
-            throw usage_error("--strict goes by the order of the queues: leave out their weights");
-        weight += out.queues.emplace_back(next).weight;
+    if (raw.queues.empty()) {
+        out.queues = {{unescape_instance(raw.instance)}};
+        return;
     }
+    if (!out.command.empty() && line.given.contains("--shell") && !line.typed.contains("--queue")) {
+        throw usage_error(
+            "QUEUE conflicts with the queues in $TASKWIRE_QUEUE or --config; remove one of them");
+    }
+    std::size_t weight = 0;
+    for (const std::string& list : raw.queues)
+        for (const std::string& each : split_queue_list(list))
+            weight += add_queue(each, out);
     if (!line.given.contains("--jobs") && !out.is_strict)
         out.jobs = weight;
 }

@@ -14,12 +14,13 @@ namespace taskwire::tools::worker {
 /// Their values as they were typed.
 struct raw_supply {
     std::vector<std::string> queues;
+    std::string instance; // of a systemd unit, still escaped
     std::optional<std::uint16_t> burst;
 };
 
 option_group supply_options(worker_options& out, raw_supply& raw);
 
-/// Sets the queues and the command, from --queue and the operands of these arguments.
+/// Sets the queues and the command, from --queue, --instance and the operands of these arguments.
 /// *Errors*: throws usage_error.
 void read_operands(const std::vector<std::string>& arguments, const command_line& line,
                    const raw_supply& raw, worker_options& out);
