@@ -40,6 +40,8 @@ service_manager::service_manager() : path_(variable("NOTIFY_SOCKET")) {
 }
 
 void service_manager::report(service_phase phase, std::string_view status, bool has_tasks) {
+    if (phase == service_phase::starting && has_seen_outage_)
+        phase = service_phase::ready;
     std::string text = fmt::format("STATUS={}\n", status);
     if (phase != told_)
         text += phase == service_phase::ready ? "READY=1\n" : "STOPPING=1\n";

@@ -21,6 +21,8 @@ class service_manager {
     explicit operator bool() const { return static_cast<bool>(socket_); }
     /// Between two reports.
     std::chrono::microseconds interval() const { return interval_; }
+    /// The next report ends the start, so that an outage neither delays the boot nor times out.
+    void on_outage() { has_seen_outage_ = true; }
     /// `status` is one line. `has_tasks`: a stop needs more time.
     void report(service_phase phase, std::string_view status, bool has_tasks);
 
@@ -30,6 +32,7 @@ class service_manager {
     std::chrono::microseconds interval_{std::chrono::seconds{1}};
     service_phase told_ = service_phase::starting;
     bool has_watchdog_ = false;
+    bool has_seen_outage_ = false;
 };
 
 } // namespace taskwire::tools::health
