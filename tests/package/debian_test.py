@@ -1,5 +1,6 @@
 """The Debian packages: lintian judges them, and bare systems install, use and remove them."""
 import os
+import re
 import shutil
 import time
 import unittest
@@ -19,6 +20,24 @@ class Debian(PackageCase):
     def test_lintian_finds_no_error(self):
         self.assertEqual([each.name.split("_")[0] for each in self.packages], ["libtaskwire-dev", "taskwire"])
         print(run("lintian", "--allow-root", "--fail-on", "error", *self.packages))
+
+    def test_workers_are_restarted_on_upgrade_and_stopped_on_removal(self):
+        root = self.new_root("bookworm")
+        shutil.copy(self.packages[-1], root / "tmp/taskwire.deb")
+        # No systemd can run in here, so a stand-in records what it is asked to do.
+        (root / "run/systemd/system").mkdir(parents=True)
+        (root / "usr/bin/systemctl").write_text('#!/bin/sh\necho "systemctl: $*"\n')
+        (root / "usr/bin/systemctl").chmod(0o755)
+
+        def calls(*arguments):
+            return re.findall("^systemctl: (.*)", run(*inside(root), "dpkg", "--force-depends", *arguments), re.M)
+
+        reload, workers = "--system daemon-reload", "taskwire-worker@*.service"
+        self.assertEqual(calls("-i", "/tmp/taskwire.deb"), [reload])
+        self.assertEqual(calls("-i", "/tmp/taskwire.deb"), [reload])  # policy-rc.d forbids the restart
+        (root / "usr/sbin/policy-rc.d").unlink()
+        self.assertEqual(calls("-i", "/tmp/taskwire.deb"), [reload, f"try-restart {workers}"])
+        self.assertEqual(calls("-r", "taskwire"), [f"stop {workers}", reload])
 
     def live_through(self, suite):
         root = self.new_root(suite)

@@ -15,6 +15,7 @@ class Install(PackageCase):
     def test_the_tools_are_installed_and_taken_back(self):
         prefix = self.install("tools")
         self.assertEqual(sorted(os.listdir(prefix)), ["bin", "lib", "share"])
+        self.assertTrue(os.access(prefix / "lib/systemd/system-generators/taskwire-generator", os.X_OK))
         self.assertNotIn("libfmt", run("ldd", prefix / "bin/taskwire-worker"))
         self.assertNotRegex(run("ldd", prefix / "bin/taskwire-producer"), r"libstdc|libm\.")  # slow to load
         self.assertIn("taskwire.7", run("man", "-M", prefix / "share/man", "-w", "taskwire"))

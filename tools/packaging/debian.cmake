@@ -18,6 +18,9 @@ set(CPACK_DEBIAN_TOOLS_PACKAGE_NAME taskwire)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
+list(TRANSFORM CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/debian/)
+set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_TOOLS_DESCRIPTION
     "The producer puts tasks into a queue and awaits their confirms. The worker
 runs a command for each, tries failed ones again, and loses none.")

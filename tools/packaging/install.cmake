@@ -7,6 +7,8 @@ install(DIRECTORY share/bash-completion share/fish share/zsh
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)
 install(FILES packaging/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)
 install(FILES packaging/taskwire-worker@.service DESTINATION lib/systemd/system COMPONENT tools)
+install(PROGRAMS packaging/taskwire-generator DESTINATION lib/systemd/system-generators
+    COMPONENT tools)
 
 # The same programs, linked once more into static/. They name the archives as files: the targets
 # would bring OpenSSL's shared libraries along.
