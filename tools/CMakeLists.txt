@@ -75,6 +75,7 @@ taskwire_add_room(producer
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
+        command_check.cpp
         event_json.cpp event_text.cpp file_name.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
         statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp

@@ -294,10 +294,21 @@ class Failures(WorkerCase):
         self.assertEqual(properties.headers["task-exit"], 128 + signal.SIGKILL)
 
     def test_a_command_that_cannot_be_executed_eats_no_tasks(self):
+        script = os.path.join(self.folder.name, "deletes-itself")
+        with open(script, "w", encoding="ascii") as file:
+            file.write('#!/bin/sh\nrm "$0"\n')
+        os.chmod(script, 0o755)
         self.given(b"1", b"2", b"3")
-        _, err = self.work(self.queue, "./no-such-program", expect=78)
-        self.assertIn("'./no-such-program': cannot execute: No such file or directory", err)
-        self.until_count(3)
+        _, err = self.work(self.queue, script, expect=78)
+        self.assertIn(f"'{script}': cannot execute: No such file or directory", err)
+        self.until_count(2)
+
+    def test_a_mistyped_command_creates_no_queue(self):
+        _, err = self.work(self.queue, "no-such-program", expect=78)
+        self.assertIn("'no-such-program': cannot execute: No such file or directory", err)
+        _, err = self.work("--log-format", "json", self.queue, "no-such-program", expect=78)
+        self.assertIn('"level":"error"', err)
+        self.assertFalse(self.exists(self.queue) or self.exists(self.failed))
 
     def test_a_failed_queue_that_refuses_keeps_the_task_where_it_is(self):
         self.given(b"bad")

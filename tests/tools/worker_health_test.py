@@ -150,6 +150,32 @@ class Http(HealthCase):
         self.assertIn("queue 'check' does not exist", done.stderr)
 
 
+class Check(HealthCase):
+    def ask(self, *arguments):
+        done = subprocess.run([worker_support.WORKER, "check", *arguments], capture_output=True, text=True,
+                              env={**os.environ, "AMQP_URL": self.broker, "TASKWIRE_MUST_EXIST": "true"},
+                              timeout=PATIENCE_S)
+        return done.returncode, done.stdout + done.stderr
+
+    def test_it_takes_each_address_of_health(self):
+        port = subprocess.check_output([worker_support.BROKER_SH, "free-port"], text=True).strip()
+        for address, live in ((port, f"localhost:{port}/live"), (self.socket, self.socket + ":/live")):
+            self.assertRegex(self.ask(address)[1], "^no worker answers at ")
+            self.start("--health", address, self.queue, "true")
+            until(lambda: self.ask(address) == (0, "ok\n"), "a worker that is ready")
+            self.assertEqual(self.ask("--within", "1m", live), (0, "ok\n"))
+        self.assertEqual(self.ask(f"127.0.0.1:{port}"), (0, "ok\n"))
+
+    def test_a_trailing_slash_is_part_of_the_path(self):
+        self.watched()
+        self.assertEqual(self.check("/nonsense/"), (1, "there are /live, /ready and /metrics\n"))
+        self.assertEqual(self.check("/"), (0, "ok\n"))
+
+    def test_a_command_makes_it_the_name_of_a_queue(self):
+        for command in (["cat"], ["/bin/cat"], ["--", "/bin/cat"], ["--shell", "cat"]):
+            self.assertIn("queue 'check' does not exist", self.ask(*command)[1])
+
+
 class ServiceManager(HealthCase):
     def test_it_hears_of_each_phase(self):
         for name in (self.socket, "@" + self.queue):

@@ -34,6 +34,8 @@ class connection_watch {
     void on_ended();
 
     bool is_connected() const { return is_connected_; }
+    /// True while the broker or a queue is known to be unavailable.
+    bool is_in_outage() const { return is_told_ || !away_since_.empty(); }
 
     /// The queue is away (see is_away) or back. Returns false if it has been away for longer than
     /// --reconnect allows. `queue`, here and below: "" is that of the context.

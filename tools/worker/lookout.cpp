@@ -227,6 +227,8 @@ void lookout::report() {
     if (!manager_ || is_stopped_)
         return;
     const std::string problem = why_not_ready();
+    if (connection_.is_in_outage())
+        manager_.on_outage();
     manager_.report(phase_, problem.empty() ? status(plain_width) : problem,
                     crew_.tasks().busy_count() > 0);
     next_report_.expires_after(manager_.interval());

@@ -4,6 +4,8 @@
 #include <cli/usage_error.hpp>
 #include <io/descriptor.hpp>
 #include <process/descendants.hpp>
+#include <process/environment.hpp>
+#include <worker/command_check.hpp>
 #include <worker/event_json.hpp>
 #include <worker/options.hpp>
 #include <worker/worker.hpp>
@@ -33,6 +35,17 @@ void refuse_late_subcommand(const std::string& queue, const std::vector<std::str
     }
 }
 
+/// Prints an error if not. A mistyped command line must not create queues.
+bool can_execute_command(const worker_options& options, reporter& log) {
+    const std::string reason = check_executable(options.command, child_environment(environ, {}));
+    if (!reason.empty()) {
+        log.error(fmt::format("'{}': cannot execute: {}", options.command.front(), reason),
+                  fmt::format("it is the COMMAND for queue '{}'; check both",
+                              options.queues.front().name));
+    }
+    return reason.empty();
+}
+
 } // namespace
 
 int run(const std::vector<std::string>& arguments) {
@@ -46,6 +59,8 @@ int run(const std::vector<std::string>& arguments) {
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
     const connect_options to = resolve(options.shared, tool);
     console out(tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    if (!options.command.empty() && !can_execute_command(options, out.says))
+        return to_int(exit_code::configuration);
     worker work(out.io, options, to, out.says,
                 std::make_shared<descendants>(out.io.get_executor()));
     return work.run();
