@@ -76,6 +76,7 @@ taskwire_add_room(producer
 taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
         event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
+        command_check.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
         statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
         task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp

@@ -36,6 +36,8 @@ class connection_watch {
     void on_ended();
 
     bool is_connected() const { return is_connected_; }
+    /// True while the broker or a queue is known to be unavailable.
+    bool is_in_outage() const { return is_told_ || !away_since_.empty(); }
 
     /// Why a binding of --bind is missing since the last reconnect; "" if none is.
     const std::string& binding_problem() const { return binding_problem_; }
