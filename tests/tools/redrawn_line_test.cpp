@@ -73,6 +73,38 @@ TEST_CASE("messages go above the line") {
     CHECK(out.taken() == "after\n");
 }
 
+TEST_CASE("the line is drawn below output that has no final newline") {
+    const capture out;
+    redrawn_line line(out.descriptor(), true);
+    taskwire::tools::output other(out.descriptor());
+    line.share_terminal_with(other);
+    other.write_at_once("apple");
+    line.update("50%", first_update);
+    other.write_at_once("banana\n");
+    line.print("message\n");
+    CHECK(out.taken() == "apple\n\r\x1b[K50%\r\x1b[Kbanana\nmessage\n");
+}
+
+TEST_CASE("forwarded lines are dropped whole, and counted, if nobody reads until our exit") {
+    const capture out;
+    const std::string half(500, 'x');
+    {
+        redrawn_line line(out.descriptor(), false);
+        for (int i = 0; i < 3'000; ++i) {
+            line.forward(half);
+            line.forward(half + "\n");
+        }
+    }
+    std::string taken;
+    for (std::string more = out.taken(); !more.empty(); more = out.taken())
+        taken += more;
+    std::size_t kept = 0;
+    for (; taken.starts_with(half + half + "\n"); ++kept)
+        taken.erase(0, 1'001);
+    CHECK(taken ==
+          "[" + std::to_string(3'000 - kept) + " lines left out: nobody read them in time]\n");
+}
+
 TEST_CASE("the line goes away with its object") {
     const capture out;
     {

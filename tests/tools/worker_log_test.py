@@ -7,9 +7,11 @@ import datetime
 import json
 import os
 import pty
+import signal
 
 import worker_support
 from terminal import needs_terminal, shown_on
+from unread import unread
 from worker_support import Gate, WorkerCase
 
 BOTH = ("--shell", "echo one; printf two; echo bad >&2")
@@ -34,6 +36,15 @@ class Modes(WorkerCase):
             os.close(theirs)
             self.assertEqual(shown_on(ours).splitlines()[0], line)
             self.assertEqual(self.finish(worker, 0)[1], "bad\n")
+
+    @needs_terminal
+    def test_the_status_line_erases_no_output(self):
+        self.given(b"apple")
+        ours, theirs = pty.openpty()
+        self.start("--exit-when-idle", "500ms", self.queue, "cat", stdout=theirs, stderr=theirs,
+                   env={**os.environ, "TERM": "xterm"})
+        os.close(theirs)
+        self.assertIn(b"apple\r\n", shown_on(ours))
 
     def test_a_group_stays_together_up_to_its_limit(self):
         gate = Gate(self.folder.name)
@@ -73,6 +84,25 @@ class JsonLog(WorkerCase):
             {**first, "level": "info", "event": "over", "exit": 3, "outcome": "retried"},
             {**second, "level": "debug", "event": "begun", "message": "task t: attempt 2"},
             {**second, "level": "info", "event": "over", "exit": 0, "outcome": "done"}])
+
+    def test_a_command_waits_for_the_reader(self):
+        self.given(b"", b"")
+        _, err = self.work("--log-format", "json", "-j2", "--exit-when-empty", self.queue, "--shell", "seq 10000 >&2")
+        lines = {}
+        for each in map(json.loads, err.splitlines()):
+            if each["event"] in ("printed", "over"):
+                lines.setdefault(each["task"], []).append(each.get("message", each["event"]))
+        self.assertTrue(list(lines.values()) == 2 * [[*map(str, range(1, 10001)), "over"]])
+
+    def test_a_stalled_reader_holds_up_no_stop(self):
+        self.given(b"")
+        worker = self.start("--log-format", "json", self.queue, "--shell", "seq -f %0100g 10000 >&2")
+        worker_support.until(lambda: unread(worker.stderr) > 0, "the first line")
+        worker.send_signal(signal.SIGTERM)
+        self.assertEqual(worker.wait(timeout=25), 0)
+        records = [json.loads(line) for line in worker.stderr]
+        self.assertIn("lines left out", records[-1]["message"])
+        self.assertEqual(self.count(), 0)
 
     def test_an_error_has_its_remedy(self):
         record = json.loads(self.work("--log-format", "json", "--must-exist", self.queue, expect=78)[1])

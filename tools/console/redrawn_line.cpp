@@ -1,8 +1,5 @@
 #include <console/redrawn_line.hpp>
 
-#include <fmt/format.h>
-
-#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools {
@@ -10,15 +7,12 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::string_view erase_sequence = "\r\x1b[K";
-constexpr std::chrono::seconds last_patience{1};
 
 } // namespace
 
-redrawn_line::~redrawn_line() {
-    erase();
-    if (left_out_ > 0)
-        write({});
-    to_.finish(last_patience);
+void redrawn_line::share_terminal_with(output& other) {
+    other.before_write([this] { erase(); });
+    other.after_write([this](std::string_view bytes) { is_mid_line_ = !bytes.ends_with('\n'); });
 }
 
 /// While messages are unread there is no update: its numbers would be old when they are read.
@@ -36,6 +30,8 @@ void redrawn_line::update(std::string_view line, clock::time_point now) {
 }
 
 void redrawn_line::print(std::string_view text) {
+    if (to_.pending() > 0) // text may be dropped, and the notice must not follow the drawn line
+        erase();
     if (shown_.empty()) {
         write(text);
         return;
@@ -44,24 +40,26 @@ void redrawn_line::print(std::string_view text) {
     write(std::string(erase_sequence) + std::string(text) + shown_);
 }
 
+void redrawn_line::forward(std::string_view bytes) {
+    if (!enabled_)
+        to_.forward(bytes);
+    else if (bytes.ends_with('\n'))
+        print(bytes);
+    else
+        print(std::string(bytes) + "\n");
+}
+
 void redrawn_line::erase() {
     if (!shown_.empty()) {
         shown_.clear();
-        write(erase_sequence);
+        to_.control(erase_sequence);
     }
 }
 
-void redrawn_line::write(std::string_view bytes) {
-    to_.flush();
-    if (to_.pending() + bytes.size() > backlog_max) {
-        left_out_ += static_cast<std::uint64_t>(std::count(bytes.begin(), bytes.end(), '\n'));
-        return;
-    }
-    if (const std::uint64_t count = std::exchange(left_out_, 0); count > 0) {
-        const std::string gap = fmt::format("[{} lines left out: nobody read them in time]", count);
-        to_.write_at_once(format_ != nullptr ? format_("warning", gap, {}) : gap + "\n");
-    }
-    to_.write_at_once(bytes);
+void redrawn_line::write(std::string_view text) {
+    if (std::exchange(is_mid_line_, false))
+        to_.control("\n");
+    to_.print(text);
 }
 
 } // namespace taskwire::tools

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <console/stderr_buffer.hpp>
 #include <io/output.hpp>
 
 #include <chrono>
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -11,25 +11,22 @@ namespace taskwire::tools {
 
 /// A line at the bottom of a terminal that is redrawn again and again, below ordinary messages.
 /// Everything else for the same terminal must go through print(), or it would overwrite the line.
-/// While an event loop runs it never waits for the terminal's reader: it keeps unread text up to
-/// backlog_max, leaves out further lines, and prints their number in their place.
-/// *Lifetimes*: the descriptor is borrowed; the destructor erases the line, and gives a slow reader
-/// one second.
+/// It never waits for the terminal's reader: see stderr_buffer.
+/// *Lifetimes*: the descriptor is borrowed; the destructor erases the line.
 /// *Thread safety*: none.
 /// *Errors*: write errors are ignored; there is no place to report them.
 class redrawn_line {
   public:
     using clock = std::chrono::steady_clock;
-    using formatter = std::string (*)(std::string_view level, std::string_view text,
-                                      std::string_view remedy);
+    using formatter = stderr_buffer::formatter;
     static constexpr std::chrono::milliseconds interval{100};
-    static constexpr std::size_t backlog_max = std::size_t{1} << 20U; // bytes
+    static constexpr std::size_t backlog_max = stderr_buffer::backlog_max;
 
     /// If not `enabled`, the line is never drawn, but messages are printed.
     redrawn_line(int descriptor, bool enabled) : to_(descriptor), enabled_(enabled) {}
     redrawn_line(const redrawn_line&) = delete;
     redrawn_line& operator=(const redrawn_line&) = delete;
-    ~redrawn_line();
+    ~redrawn_line() { erase(); }
 
     /// From now on the event loop writes what the terminal did not take at once.
     void attach(const asio::any_io_executor& executor) { to_.attach(executor); }
@@ -37,7 +34,14 @@ class redrawn_line {
     void detach() { to_.detach(); }
 
     /// For its own message about lines that it has left out.
-    void format_with(formatter format) { format_ = format; }
+    void format_with(formatter format) { to_.format_with(format); }
+
+    /// `other` writes to the same terminal. The line is erased before each of its writes, and is
+    /// drawn below its output, even if that has no final newline. This object must outlive them.
+    void share_terminal_with(output& other);
+
+    /// For writers that can wait for the reader.
+    stderr_buffer& buffer() { return to_; }
 
     bool enabled() const { return enabled_; }
 
@@ -50,17 +54,20 @@ class redrawn_line {
     /// Writes whole lines (`text` ends in a newline) above the drawn one.
     void print(std::string_view text);
 
+    /// Writes another program's output above the drawn line, and then adds a missing newline. If
+    /// the line is not enabled, the bytes stay as they are.
+    void forward(std::string_view bytes);
+
     /// Removes the line, until the next update().
     void erase();
 
   private:
-    void write(std::string_view bytes);
+    void write(std::string_view text);
 
-    output to_;
-    formatter format_ = nullptr;
-    std::uint64_t left_out_ = 0; // lines, since the last that was written
+    stderr_buffer to_;
     bool enabled_;
     bool ever_drawn_ = false;
+    bool is_mid_line_ = false; // the cursor, after the other output's last write
     clock::time_point drawn_at_;
     std::string shown_; // "" = nothing is on the screen
 };

@@ -23,7 +23,11 @@ void reporter::warning(std::string_view text) {
 }
 
 void reporter::warning_once(std::string_view text) {
-    if (said_once_.emplace(text).second)
+    warning_once(text, text);
+}
+
+void reporter::warning_once(std::string_view topic, std::string_view text) {
+    if (said_once_.emplace(topic).second)
         warning(text);
 }
 

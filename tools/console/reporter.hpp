@@ -36,6 +36,9 @@ class reporter {
     void detail(std::string_view text);       // with -v
     void trace(std::string_view text);        // with -vv
 
+    /// Prints only the first warning of a `topic`, for texts that vary from task to task.
+    void warning_once(std::string_view topic, std::string_view text);
+
     /// Prints a line without the tool's name: the summary. Not with -q unless `important`.
     void plain(std::string_view text, bool important = false);
 

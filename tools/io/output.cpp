@@ -10,6 +10,7 @@
 #include <climits>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 namespace taskwire::tools {
@@ -27,6 +28,14 @@ unique_fd open_anew(int descriptor) {
 bool is_ready(int descriptor, int patience_ms) {
     pollfd ready{.fd = descriptor, .events = POLLOUT, .revents = 0};
     return ::poll(&ready, 1, patience_ms) > 0;
+}
+
+/// The size up to which a write is taken whole or not at all. An empty pipe takes its capacity.
+std::size_t atomic_size_of(int descriptor) {
+    int unread = 0;
+    const bool is_empty = ::ioctl(descriptor, FIONREAD, &unread) == 0 && unread == 0;
+    const int capacity = is_empty ? ::fcntl(descriptor, F_GETPIPE_SZ) : 0;
+    return static_cast<std::size_t>(std::max(capacity, PIPE_BUF));
 }
 
 } // namespace
@@ -104,6 +113,11 @@ ssize_t output::write_some() {
             return 0;
         size = std::min<std::size_t>(size, PIPE_BUF); // there is room for that much
     }
+    if (own_ && writes_whole_lines_ && pending() > PIPE_BUF) {
+        size = std::min(size, atomic_size_of(own_.get()));
+        if (const std::size_t last = unwritten().rfind('\n', size - 1); last != std::string::npos)
+            size = last + 1;
+    }
     while (true) {
         const ssize_t taken =
             ::write(own_ ? own_.get() : descriptor_, buffer_.data() + taken_, size);
@@ -126,6 +140,8 @@ void output::flush() {
         const ssize_t taken = write_some();
         if (taken < 0)
             return fail(errno);
+        if (taken > 0 && written_handler_)
+            written_handler_(unwritten().substr(0, static_cast<std::size_t>(taken)));
         taken_ += static_cast<std::size_t>(taken);
         written_ += static_cast<std::uint64_t>(taken);
         if (taken == 0) {
@@ -160,6 +176,11 @@ void output::finish(std::chrono::milliseconds patience) {
     flush();
     while (pending() > 0 && own_ && is_ready(own_.get(), static_cast<int>(patience.count())))
         flush();
+}
+
+void output::truncate(std::size_t size) {
+    buffer_.resize(std::min(buffer_.size(), taken_ + size));
+    queued_ = written_ + pending();
 }
 
 void output::close() {

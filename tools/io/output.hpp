@@ -44,6 +44,14 @@ class output {
     }
     /// Called before anything is written: a redrawn line on the same terminal must be erased first.
     void before_write(std::function<void()> handler) { write_handler_ = std::move(handler); }
+    /// Called with the bytes of each write. It must not use this object.
+    void after_write(std::function<void(std::string_view)> handler) {
+        written_handler_ = std::move(handler);
+    }
+
+    /// Ends each write to a pipe or socket with a line, so that a reader never finds half a line
+    /// after our exit. The system guarantees that for lines of up to PIPE_BUF bytes.
+    void write_whole_lines() { writes_whole_lines_ = true; }
 
     /// Called whenever the reader has taken some data.
     void on_taken(std::function<void()> handler) { taken_handler_ = std::move(handler); }
@@ -56,6 +64,7 @@ class output {
     std::uint64_t queued() const { return queued_; }
     std::uint64_t written() const { return written_; }
     std::uint64_t pending() const { return buffer_.size() - taken_; }
+    std::string_view unwritten() const { return std::string_view(buffer_).substr(taken_); }
     bool is_closed() const { return stage_ == stage::closed; }
 
     /// Calls back, later, once all data passed until now has been taken.
@@ -66,6 +75,8 @@ class output {
     /// Writes the rest, without an event loop, at the program's end. Gives up when the reader takes
     /// nothing for `patience`; never, if that is negative.
     void finish(std::chrono::milliseconds patience);
+    /// Keeps only the first `size` bytes of unwritten(). Not while when_written() waits.
+    void truncate(std::size_t size);
     /// Throws away all data that has not been taken, and all that follows.
     void close();
 
@@ -86,6 +97,7 @@ class output {
     int descriptor_;
     unique_fd own_;          // what can be waited for
     bool is_shared_ = false; // own_ may block: others share its file description
+    bool writes_whole_lines_ = false;
     asio::any_io_executor executor_;
     std::optional<asio::posix::stream_descriptor> reader_; // own_, as the event loop sees it
     stage stage_ = stage::idle;
@@ -96,6 +108,7 @@ class output {
     std::deque<waiter> waiters_;
     std::function<void(std::error_code)> failure_handler_;
     std::function<void()> write_handler_;
+    std::function<void(std::string_view)> written_handler_;
     std::function<void()> taken_handler_;
 };
 

@@ -1,5 +1,6 @@
 #include <process/line_merger.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools {
@@ -22,9 +23,17 @@ void line_merger::pass_on(const source_ptr& from, std::string_view bytes) {
         from->held_ += bytes;
         return;
     }
-    pass_on_rest(*from);
     const std::string_view passed = is_complete ? bytes.substr(0, last_newline + 1) : bytes;
-    sink_(passed);
+    std::string_view rest = passed;
+    if (!from->held_.empty()) {
+        const std::string_view line_end =
+            rest.substr(0, std::min(rest.find('\n'), rest.size()) + 1);
+        from->held_ += line_end;
+        rest.remove_prefix(line_end.size());
+        pass_on_rest(*from);
+    }
+    if (!rest.empty())
+        sink_(rest);
     from->held_ = bytes.substr(passed.size());
     long_ = is_complete ? nullptr : from;
 }

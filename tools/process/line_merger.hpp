@@ -37,6 +37,7 @@ class line_merger {
     };
     using source_ptr = std::shared_ptr<source>;
 
+    /// A call of `sink` ends inside a line only if that is a long line or a source's last.
     explicit line_merger(std::function<void(std::string_view)> sink) : sink_(std::move(sink)) {}
 
     void feed(const source_ptr& from, std::string_view bytes);

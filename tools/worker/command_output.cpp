@@ -1,7 +1,5 @@
 #include <worker/command_output.hpp>
 
-#include <string>
-
 namespace taskwire::tools::worker {
 
 command_output::command_output(const strand& executor, output& out, redrawn_line& err,
@@ -10,10 +8,7 @@ command_output::command_output(const strand& executor, output& out, redrawn_line
       pause_max_(pause_max),
       merged_out_{line_merger([&out](std::string_view lines) { out.write(lines); }),
                   asio::steady_timer(executor)},
-      merged_err_{line_merger([&err](std::string_view lines) {
-                      const bool needs_newline = err.enabled() && !lines.ends_with('\n');
-                      err.print(needs_newline ? std::string(lines) + "\n" : std::string(lines));
-                  }),
+      merged_err_{line_merger([&err](std::string_view lines) { err.forward(lines); }),
                   asio::steady_timer(executor)} {}
 
 std::shared_ptr<command_output::part> command_output::open(std::function<void()> read_on,
