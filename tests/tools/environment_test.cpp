@@ -15,6 +15,8 @@ TEST_CASE("the child does not inherit what is ours alone") {
                                      "NOTIFY_SOCKET=/run/systemd/notify",
                                      "TASK_ID=outer",
                                      "TASK_H_TENANT=outer",
+                                     "TASK_METADATA={}",
+                                     "TASK_METADATA_FILE=/tmp/outer",
                                      "TASK_FORCE=141",
                                      "AMQP_URL_OLD=x",
                                      "HOME=/root",

@@ -69,7 +69,8 @@ TEST_CASE("headers") {
     found.erase(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(others));
     CHECK(found == list{"TASK_H_X_TENANT_ID=acme", "TASK_H_COUNT=-7", "TASK_H_RATIO=0.5",
                         "TASK_H_FLAG=true", "TASK_H_LINES=a\nb", "TASK_H_H__=umlaut",
-                        "TASK_H_A_B=c"});
+                        "TASK_H_A_B=c", "TASK_H_0x782d54656e616e742e6964=acme",
+                        "TASK_H_0x785f74656e616e745f6964=other", "TASK_H_0x68c3a4=umlaut"});
 }
 
 TEST_CASE("the id can name a file") {

@@ -3,6 +3,7 @@
 
 Usage: worker_output_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import json
 import os
 import re
 import signal
@@ -103,6 +104,36 @@ class Lines(WorkerCase):
                     self.given(body)
                     out, _ = self.work("--once", *option, self.queue, *command)
                     self.assertEqual(out, expected)
+
+
+class Variables(WorkerCase):
+    def behind_a_wrapper(self, line, *options):
+        """Python's subprocess closes descriptor 3."""
+        out, _ = self.work("--exit-when-empty", *options, self.queue, sys.executable, "-c",
+                           f"import subprocess; subprocess.run({line!r}, shell=True, check=True)",
+                           env={**os.environ, "TMPDIR": self.folder.name})
+        self.assertEqual(os.listdir(self.folder.name), [])
+        return [json.loads(each) for each in out.splitlines()]
+
+    def test_the_metadata_survives_a_wrapper(self):
+        self.given(b"", headers={"list": [1]})
+        found = self.behind_a_wrapper('printf %s "$TASK_METADATA$TASK_METADATA_FILE"')
+        self.assertEqual([each["headers"] for each in found], [{"list": [1]}])
+
+    def test_large_metadata_and_that_of_a_batch_is_in_a_file(self):
+        self.given(b"", headers={"large": "x" * 100_000})
+        found = self.behind_a_wrapper('printf %s "$TASK_METADATA"; cat "$TASK_METADATA_FILE"')
+        self.assertEqual([len(each["headers"]["large"]) for each in found], [100_000])
+        self.given(b"1", b"22")
+        found = self.behind_a_wrapper('cat "$TASK_METADATA_FILE"', "--batch", "2")
+        self.assertEqual([each["body_size"] for each in found], [1, 2])
+
+    def test_headers_with_colliding_names_have_a_variable_each(self):
+        self.given(b"", b"", headers={"\u00e4": "one", "\u00f6": "two"})
+        out, err = self.work("--exit-when-empty", self.queue, "--shell",
+                             "echo $TASK_H___ $TASK_H_0xc3a4 $TASK_H_0xc3b6")
+        self.assertEqual(out, b"one one two\n" * 2)
+        self.assertEqual(err.count("both map to $TASK_H___,"), 1)
 
 
 class Files(WorkerCase):

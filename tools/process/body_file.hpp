@@ -7,8 +7,9 @@
 
 namespace taskwire::tools {
 
-/// A task's body under a name that its command and all that this starts can open, whatever becomes
-/// of stdin. Only our own user can read it. It is deleted with the object.
+/// A task's body or metadata under a name that its command and all that this starts can open,
+/// whatever becomes of its descriptors. Only our own user can read it. It is deleted with the
+/// object.
 class body_file {
   public:
     body_file() = default;

@@ -10,11 +10,13 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::string_view task_names[] = {
-    "TASK_ID",          "TASK_ATTEMPT",      "TASK_MAX_ATTEMPTS",   "TASK_LAST_ATTEMPT",
-    "TASK_REDELIVERED", "TASK_QUEUE",        "TASK_EXCHANGE",       "TASK_ROUTING_KEY",
-    "TASK_TYPE",        "TASK_CONTENT_TYPE", "TASK_CORRELATION_ID", "TASK_REPLY_TO",
-    "TASK_PRIORITY",    "TASK_TIMESTAMP",    "TASK_BODY_SIZE",      "TASK_SLOT",
-    "TASK_TIMEOUT",     "TASK_PREV_ERROR",   "TASK_BATCH_SIZE",
+    "TASK_ID",           "TASK_ATTEMPT",        "TASK_MAX_ATTEMPTS",
+    "TASK_LAST_ATTEMPT", "TASK_REDELIVERED",    "TASK_QUEUE",
+    "TASK_EXCHANGE",     "TASK_ROUTING_KEY",    "TASK_TYPE",
+    "TASK_CONTENT_TYPE", "TASK_CORRELATION_ID", "TASK_REPLY_TO",
+    "TASK_PRIORITY",     "TASK_TIMESTAMP",      "TASK_BODY_SIZE",
+    "TASK_SLOT",         "TASK_TIMEOUT",        "TASK_PREV_ERROR",
+    "TASK_BATCH_SIZE",   "TASK_METADATA",       "TASK_METADATA_FILE",
 };
 
 std::string_view name_of(std::string_view variable) {

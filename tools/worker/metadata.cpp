@@ -1,6 +1,7 @@
 #include <worker/metadata.hpp>
 
 #include <string_view>
+#include <unordered_set>
 
 namespace taskwire::tools::worker {
 
@@ -33,13 +34,20 @@ json properties_of(const task_info& task) {
     return properties;
 }
 
+/// Appends the members directly: operator[] compares each name with all earlier ones.
+json headers_of(const task_info& task) {
+    json::object_t members;
+    members.reserve(task.headers.size());
+    std::unordered_set<std::string_view> names;
+    for (const auto& [name, value] : task.headers)
+        if (names.insert(name).second)
+            members.emplace_back(name, value);
+    return members;
+}
+
 } // namespace
 
 std::string metadata_json(const task_info& task) {
-    json headers = json::object();
-    for (const auto& [name, value] : task.headers)
-        if (!headers.contains(name))
-            headers[name] = value;
     json object = json::object();
     object["id"] = task.id;
     object["attempt"] = task.attempt;
@@ -53,8 +61,23 @@ std::string metadata_json(const task_info& task) {
     object["slot"] = task.slot;
     object["timeout_ms"] = task.timeout ? json(task.timeout->count()) : json(nullptr);
     object["properties"] = properties_of(task);
-    object["headers"] = std::move(headers);
+    object["headers"] = headers_of(task);
     return object.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+}
+
+system_failure add_metadata_variables(std::string_view lines, bool is_batch,
+                                      const std::string& file_prefix, body_file& file,
+                                      std::vector<std::string>& variables) {
+    const std::string_view value = lines.substr(0, lines.size() - 1);
+    const bool fits = value.size() <= metadata_variable_size_max;
+    if (fits)
+        variables.push_back(std::string("TASK_METADATA=").append(value));
+    if (fits && !is_batch)
+        return {};
+    const system_failure failure = file.write(file_prefix, lines);
+    if (!failure)
+        variables.push_back("TASK_METADATA_FILE=" + file.path());
+    return failure;
 }
 
 } // namespace taskwire::tools::worker

@@ -4,9 +4,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string_view>
 #include <type_traits>
+#include <unordered_map>
 #include <unordered_set>
+#include <utility>
 
 namespace taskwire::tools::worker {
 
@@ -29,6 +32,22 @@ std::string header_variable(std::string_view header) {
         }
     }
     return name;
+}
+
+/// No two headers share it, and header_variable() never makes a lower-case x.
+std::string hex_variable(std::string_view header) {
+    constexpr std::string_view digits = "0123456789abcdef";
+    std::string name = fmt::format("{}0x", header_prefix);
+    for (const char c : header) {
+        const std::size_t byte = static_cast<unsigned char>(c);
+        name += digits[byte / 16];
+        name += digits[byte % 16];
+    }
+    return name;
+}
+
+bool is_ascii(std::string_view text) {
+    return std::ranges::all_of(text, [](char c) { return static_cast<unsigned char>(c) < 0x80; });
 }
 
 /// The text of a scalar; nothing for null, arrays and objects.
@@ -68,9 +87,59 @@ class variable_list {
     std::vector<std::string> variables_;
 };
 
+/// A header whose value can be passed in a variable.
+struct scalar_header {
+    std::string_view name;
+    std::string variable;
+    std::string value;
+};
+
+std::vector<scalar_header> scalar_headers_of(const task_info& task) {
+    std::vector<scalar_header> result;
+    std::unordered_set<std::string_view> names;
+    for (const auto& [name, value] : task.headers) {
+        auto text = scalar_text(value);
+        if (!name.empty() && text && text->size() <= header_value_size_max &&
+            text->find('\0') == std::string::npos && names.insert(name).second) {
+            result.push_back({name, header_variable(name), std::move(*text)});
+        }
+    }
+    return result;
+}
+
+void add_headers(variable_list& list, const task_info& task,
+                 const std::function<void(std::string_view)>& warn) {
+    struct claim {
+        const scalar_header* first;
+        bool is_shared = false;
+    };
+    const std::vector<scalar_header> headers = scalar_headers_of(task);
+    std::unordered_map<std::string_view, claim> claims; // by variable
+    bool has_warned = false;
+    for (const scalar_header& each : headers) {
+        const auto [found, is_first] = claims.try_emplace(each.variable, claim{&each});
+        if (is_first) {
+            list.add(each.variable, each.value);
+            continue;
+        }
+        found->second.is_shared = true;
+        if (warn && !std::exchange(has_warned, true)) {
+            const std::string_view first = found->second.first->name;
+            warn(fmt::format("headers '{}' and '{}' both map to ${}, which holds the first; use "
+                             "${} and ${}, or $TASK_METADATA",
+                             first, each.name, each.variable, hex_variable(first),
+                             hex_variable(each.name)));
+        }
+    }
+    for (const scalar_header& each : headers)
+        if (!is_ascii(each.name) || claims.at(each.variable).is_shared)
+            list.add(hex_variable(each.name), each.value);
+}
+
 } // namespace
 
-std::vector<std::string> task_environment(const task_info& task) {
+std::vector<std::string> task_environment(const task_info& task,
+                                          const std::function<void(std::string_view)>& warn) {
     variable_list list;
     list.add("TASK_ID", file_name_of(task.id));
     list.add("TASK_ATTEMPT", task.attempt);
@@ -91,16 +160,7 @@ std::vector<std::string> task_environment(const task_info& task) {
     list.add("TASK_SLOT", task.slot);
     if (task.timeout)
         list.add("TASK_TIMEOUT", seconds_text(*task.timeout));
-    // Two headers may map to one name: "a-b" and "a_b". The first wins, as in the metadata.
-    std::unordered_set<std::string> seen;
-    for (const auto& [header, value] : task.headers) {
-        const std::string name = header_variable(header);
-        const auto text = scalar_text(value);
-        if (!header.empty() && text && text->size() <= header_value_size_max &&
-            seen.insert(name).second) {
-            list.add(name, *text);
-        }
-    }
+    add_headers(list, task, warn);
     return list.take();
 }
 
