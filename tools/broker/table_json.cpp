@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <set>
 #include <string>
 
 namespace taskwire::tools {
@@ -19,12 +20,14 @@ json to_json(array_view values) {
 
 } // namespace
 
+/// The object's own insertion would compare each name with all earlier ones.
 json to_json(table_view fields) {
-    json object = json::object();
+    json::object_t members;
+    std::set<std::string_view> names;
     for (const auto& [name, value] : fields)
-        if (!object.contains(name))
-            object[std::string(name)] = to_json(value);
-    return object;
+        if (names.insert(name).second)
+            members.emplace_back(name, to_json(value));
+    return members;
 }
 
 /// Its depth is bounded: the table was validated with table_depth_max.

@@ -79,8 +79,10 @@ void task_copy::add_history(const failure_note& note) {
                          fmt::gmtime(static_cast<std::time_t>(note.failed_at_s)), note.host,
                          note.attempt, shortened(note.error, history_error_size_max));
     auto count = static_cast<std::size_t>(std::count(lines.begin(), lines.end(), '\n'));
+    std::size_t first_kept = 0;
     for (; count > history_count_max; --count)
-        lines.erase(0, lines.find('\n') + 1);
+        first_kept = lines.find('\n', first_kept) + 1;
+    lines.erase(0, first_kept);
     headers.erase("task-history").append("task-history", lines);
 }
 
