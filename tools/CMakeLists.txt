@@ -51,7 +51,7 @@ taskwire_add_room(health
     USES taskwire_tools_desk taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(console
     SOURCES duration_histogram.cpp log_histogram.cpp progress.cpp rate_meter.cpp redrawn_line.cpp
-        reporter.cpp status_ticker.cpp summary.cpp terminal.cpp
+        reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(cli
     SOURCES arguments.cpp command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp
@@ -76,6 +76,7 @@ taskwire_add_room(producer
 taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
         event_json.cpp event_text.cpp file_name.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
+        stderr_log.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
         statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
         task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp

@@ -39,6 +39,7 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     bodies_test.cpp command_output_test.cpp early_tasks_test.cpp event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
+    header_scaling_test.cpp
     health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp substitution_test.cpp
     task_copy_test.cpp task_environment_test.cpp task_test.cpp verdict_test.cpp
     waiting_tasks_test.cpp worker_options_test.cpp)

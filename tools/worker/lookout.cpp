@@ -6,6 +6,7 @@
 #include <units/duration.hpp>
 #include <units/number.hpp>
 #include <worker/event_json.hpp>
+#include <worker/stderr_log.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
@@ -61,6 +62,7 @@ void lookout::on_working() {
 }
 
 void lookout::on_draining() {
+    say_.line().buffer().set_wait_max(log_wait_at_stop);
     if (std::exchange(phase_, health::service_phase::stopping) != health::service_phase::stopping)
         report();
 }

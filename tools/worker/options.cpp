@@ -53,7 +53,8 @@ TIME is like 250ms, 10s or 10, 5m, 1h, 2d.
 In ARGs, {} is the body, {file} a file with the body, {id} {attempt} {slot} what they say.
 The command finds the same and more in $TASK_ID, $TASK_ATTEMPT, $TASK_LAST_ATTEMPT (1 or 0),
 $TASK_PREV_ERROR, $TASK_REDELIVERED, $TASK_QUEUE, $TASK_H_<HEADER> and so on, and as JSON on
-descriptor 3. {id} and $TASK_ID can name a file: what is no letter, digit, . _ or - is written %XX,
+descriptor 3 and in $TASK_METADATA. With --batch or above 64 KiB, read $TASK_METADATA_FILE.
+{id} and $TASK_ID can name a file: what is no letter, digit, . _ or - is written %XX,
 and so are . and - in front. The JSON has the id itself.
 
 INT, TERM or HUP: take no more tasks, finish those that run, end. Once more: terminate them and hand

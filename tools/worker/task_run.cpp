@@ -9,9 +9,12 @@
 #include <worker/task_environment.hpp>
 #include <worker/verdict.hpp>
 
+#include <fmt/format.h>
+
 #include <unistd.h>
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -53,6 +56,20 @@ std::string task_run::join_batch(const desk::order::run& what, hand& tasks,
     return input;
 }
 
+std::vector<std::string> task_run::variables_for(std::string_view metadata) {
+    std::vector<std::string> variables = task_environment(info_, [this](std::string_view text) {
+        tools_.say.warning_once("header variables", text);
+    });
+    if (const system_failure why =
+            add_metadata_variables(metadata, tools_.options.batch_size.has_value(),
+                                   tools_.family->file_prefix(), metadata_file_, variables)) {
+        tools_.say.warning_once(fmt::format(
+            "cannot write $TASK_METADATA_FILE: {}: {}; set $TMPDIR, or read descriptor 3", why.call,
+            std::generic_category().message(why.error)));
+    }
+    return variables;
+}
+
 void task_run::start(const desk::order::run& what, hand& tasks) {
     const taken_task& first = tasks.at(what.task);
     const delivery& task = *first.message;
@@ -90,7 +107,7 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
                         .exit_status = status_not_executable,
                         .may_succeed = false});
     }
-    std::vector<std::string> variables = task_environment(info_);
+    std::vector<std::string> variables = variables_for(metadata);
     if (options.batch_size)
         variables.push_back("TASK_BATCH_SIZE=" + std::to_string(what.batch.size() + 1));
     if (options.passed_url)
@@ -109,6 +126,8 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
 }
 
 void task_run::terminate() {
+    if (logged_)
+        logged_->stop_waiting();
     if (child_.running())
         child_.terminate();
     else // only its output is unread
@@ -122,8 +141,16 @@ void task_run::on_child_end(const child_result& result) {
     }
     const desk::run_result how = to_run_result(result, tools_.options.stop_codes);
     child_ = {}; // it owns the result
-    if (!line_.empty())
-        tell_lines("\n");
+    if (!logged_)
+        return finish(how);
+    logged_->end();
+    logged_->when_logged([self = weak_from_this(), how] {
+        if (const auto run = self.lock())
+            run->finish(how);
+    });
+}
+
+void task_run::finish(const desk::run_result& how) {
     // A stdout that fails terminates the run, also in end().
     const auto report = [weak = weak_from_this(), how] {
         if (const auto self = weak.lock())
@@ -149,20 +176,29 @@ void task_run::tell(desk::task_event::kind what, const task_info& about, std::st
 void task_run::open_output(child_spec& spec) {
     const worker_options& options = tools_.options;
     const std::size_t held_max = options.group_size_max;
+    const auto read_on = [weak = weak_from_this()] {
+        if (const auto self = weak.lock())
+            self->child_.read_on();
+    };
     printed_ = tools_.printed.open(
-        [weak = weak_from_this()] {
-            if (const auto self = weak.lock())
-                self->child_.read_on();
-        },
-        shape_for(tools_.out_screen, held_max),
+        read_on, shape_for(tools_.out_screen, held_max),
         shape_for(tools_.err_screen, std::min(held_max, redrawn_line::backlog_max / 4)));
-    const bool logs_lines = options.logs_json && options.printing != output_mode::discard;
-    spec.sink = [this, logs_lines](output_stream which, std::string_view bytes) {
-        if (logs_lines && which == output_stream::standard_error)
-            return tell_lines(bytes);
+    if (options.logs_json && options.printing != output_mode::discard) {
+        const auto log_line = [this](std::string line) {
+            tell(desk::task_event::kind::printed, info_, std::move(line));
+        };
+        logged_ =
+            std::make_shared<stderr_log>(strand_, tools_.say.line().buffer(), log_line, read_on);
+    }
+    spec.sink = [this](output_stream which, std::string_view bytes) {
+        if (logged_ && which == output_stream::standard_error)
+            return logged_->take(bytes);
         printed_->take(which, bytes);
     };
-    spec.may_read = [this](output_stream which) { return printed_->may_take(which); };
+    spec.may_read = [this](output_stream which) {
+        const bool is_logged = logged_ && which == output_stream::standard_error;
+        return is_logged ? !logged_->is_waiting() : printed_->may_take(which);
+    };
 }
 
 output_shape task_run::shape_for(const terminal& screen, std::size_t held_max) const {
@@ -172,15 +208,6 @@ output_shape task_run::shape_for(const terminal& screen, std::size_t held_max) c
     if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))
         return output_shape(output_mode::tag, tag());
     return output_shape(mode, is_crowded ? tag() : "", held_max);
-}
-
-void task_run::tell_lines(std::string_view bytes) {
-    for (const char each : bytes) {
-        if (each != '\n')
-            line_ += each;
-        if (each == '\n' || line_.size() == line_merger::held_max)
-            tell(desk::task_event::kind::printed, info_, std::exchange(line_, {}));
-    }
 }
 
 } // namespace taskwire::tools::worker

@@ -8,6 +8,7 @@
 #include <worker/command_output.hpp>
 #include <worker/hand.hpp>
 #include <worker/options.hpp>
+#include <worker/stderr_log.hpp>
 #include <worker/task_info.hpp>
 
 #include <taskwire/message.hpp>
@@ -18,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace taskwire::tools::worker {
 
@@ -55,20 +57,22 @@ class task_run : public std::enable_shared_from_this<task_run> {
     void kill() const { child_.send(SIGKILL); }
 
   private:
+    std::vector<std::string> variables_for(std::string_view metadata);
     void on_child_end(const child_result& result);
+    void finish(const desk::run_result& how);
     task_info info_of(const taken_task& task, const desk::order::run& what) const;
     std::string join_batch(const desk::order::run& what, hand& tasks, std::string& metadata) const;
     void open_output(child_spec& spec);
     output_shape shape_for(const terminal& screen, std::size_t held_max) const;
-    void tell_lines(std::string_view bytes);
     void tell(desk::task_event::kind what, const task_info& about, std::string text = {}) const;
 
     strand strand_;
     const run_tools& tools_;
     std::size_t queue_ = 0;
-    task_info info_;   // of the first task
-    std::string line_; // of stderr, for the log; it has not ended yet
+    task_info info_;                     // of the first task
+    std::shared_ptr<stderr_log> logged_; // with --log-format json
     end_function on_end_;
+    body_file metadata_file_;
     body_file file_; // if an argument names it
     std::shared_ptr<command_output::part> printed_;
     child child_;

@@ -60,7 +60,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       signals_(strand_) {
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
-        out_.before_write([this] { say_.line().erase(); });
+        say_.line().share_terminal_with(out_);
 }
 
 int worker::run() {
