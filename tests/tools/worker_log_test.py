@@ -4,6 +4,7 @@
 Usage: worker_log_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import datetime
+import fcntl
 import json
 import os
 import pty
@@ -87,12 +88,19 @@ class JsonLog(WorkerCase):
 
     def test_a_command_waits_for_the_reader(self):
         self.given(b"", b"")
-        _, err = self.work("--log-format", "json", "-j2", "--exit-when-empty", self.queue, "--shell", "seq 10000 >&2")
+        reader, writer = os.pipe()
+        fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, 4096)  # full at once, however fast we read
+        worker = self.start("--log-format", "json", "-j2", "--exit-when-empty", self.queue, "--shell",
+                            "seq 12000 | dd obs=64k status=none >&2", stderr=writer)
+        os.close(writer)
+        with open(reader, "rb") as log:
+            err = log.read()
+        self.finish(worker, 0)
         lines = {}
         for each in map(json.loads, err.splitlines()):
             if each["event"] in ("printed", "over"):
                 lines.setdefault(each["task"], []).append(each.get("message", each["event"]))
-        self.assertTrue(list(lines.values()) == 2 * [[*map(str, range(1, 10001)), "over"]])
+        self.assertTrue(list(lines.values()) == 2 * [[*map(str, range(1, 12001)), "over"]])
 
     def test_a_stalled_reader_holds_up_no_stop(self):
         self.given(b"")
