@@ -80,6 +80,17 @@ TEST_SUITE("a desk") {
         }
     }
 
+    TEST_CASE("counts later attempts and final failures for the breaker only if it is told to") {
+        for (const bool counts_every_failure : {false, true}) {
+            office at({.failure_count_max = 2, .counts_every_failure = counts_every_failure});
+            for (const std::uint64_t attempt : {2U, 99U}) {
+                const auto task = at.deliver("a", 0, attempt);
+                at.end(task, verdict::failed).copy(task);
+            }
+            CHECK(at.tasks.is_paused() == counts_every_failure);
+        }
+    }
+
     TEST_CASE(
         "lets a command run on when the connection is lost, and settles it by the next claim") {
         office at;
@@ -237,6 +248,35 @@ TEST_SUITE("a desk") {
         CHECK(at.end(first, verdict::failed).one<order::run>().task == first);
         at.tasks.connection_lost(at.now);
         CHECK(at.end(first).one<order::run>().task == second);
+    }
+
+    TEST_CASE("hands a batch back whose command exits with a stop code") {
+        desk_options how{.prefetch_count = 2, .batch_wait = 1s};
+        SUBCASE("with more tasks to come") {}
+        SUBCASE("as the last one of --max-tasks") {
+            how.task_count_max = 2;
+        }
+        office at(how);
+        const auto first = at.deliver("a");
+        at.deliver("b");
+        at.end(first, verdict::done_then_drain);
+        CHECK_FALSE(at.tasks.takes_tasks());
+        CHECK(at.all<order::settle>().empty());
+        CHECK(at.all<order::run>().empty());
+        REQUIRE(at.all<order::copy>().size() == 2);
+        for (const order::copy& each : at.all<order::copy>()) {
+            CHECK(each.to == order::copy_place::own_queue);
+            CHECK(each.ran_for.has_value());
+        }
+    }
+
+    TEST_CASE("acknowledges a batch after exit status 0, also if that is a stop code") {
+        office at({.prefetch_count = 2, .batch_wait = 1s});
+        const auto first = at.deliver("a");
+        at.deliver("b");
+        at.tasks.ended(first, {.what = verdict::done_then_drain, .exit_status = 0}, at.now);
+        CHECK(at.read().all<order::settle>().size() == 2);
+        CHECK_FALSE(at.tasks.takes_tasks());
     }
 
     TEST_CASE("fills no batch beyond the number of tasks that it was told") {

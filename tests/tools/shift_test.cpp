@@ -77,6 +77,17 @@ TEST_SUITE("a shift") {
         CHECK(hours.exit_status() == 75);
     }
 
+    TEST_CASE("with no time at all it starts, and then stops without an error") {
+        office at;
+        shift hours(at.tasks, {.time_max = 0s}, at.now);
+        CHECK(hours.deadline() == at.now + shift::start_time_max);
+        hours.on_working(at.now + 1s);
+        REQUIRE(hours.deadline() == at.now + 1s);
+        hours.on_deadline({}, at.now + 1s);
+        CHECK(hours.is_stopped());
+        CHECK(hours.exit_status() == 0);
+    }
+
     TEST_CASE("terminates what runs when the time to drain is over, counted from the first cause") {
         working_day at({.drain_time_max = 10s});
         at.deliver("a");
@@ -116,6 +127,19 @@ TEST_SUITE("a shift") {
         at.end_channel();
         CHECK(at.pass(59s).empty());
         CHECK(at.pass(4s) == std::vector{said::unread});
+    }
+
+    TEST_CASE("does not wait beyond the time to drain for a reader who is only slow") {
+        working_day at({.drain_time_max = 10s});
+        at.reader.pending = 100;
+        at.signal();
+        at.end_channel();
+        for (int each = 0; each < 9; ++each) {
+            ++at.reader.taken;
+            CHECK(at.pass(1s).empty());
+        }
+        ++at.reader.taken;
+        CHECK(at.pass(1s) == std::vector{said::unread});
     }
 
     TEST_CASE("gives a silent broker 8 s from the end of the last task") {

@@ -108,6 +108,13 @@ class Signals(WorkerCase):
         self.assertIn("--drain-timeout is over: terminating 1 task (", err)
         self.until_count(2)
 
+    def test_a_terminated_command_that_exits_with_0_does_not_wait_for_its_reader(self):
+        process = self.begin("--drain-timeout", "100ms", prefix="trap 'exit 0' TERM; yes | head -c 200000; ")
+        process.send_signal(signal.SIGTERM)
+        self.assertEqual(process.wait(timeout=30), 75)
+        process.communicate()
+        self.until_count(2)
+
     def test_an_idle_worker_ends_at_once(self):
         self.declare()
         process = self.start("-v", self.queue, "cat")
@@ -184,6 +191,16 @@ class Limits(WorkerCase):
         out, _ = self.finish(process, expect=0)
         self.assertEqual(out, b"1")
         self.until_count(1)
+
+    def test_a_max_time_of_zero_starts_and_stops(self):
+        self.given(b"1", b"2")
+        out, err = self.work("--max-time", "0", self.queue, "cat")
+        self.assertIn(f"{len(out)} ok, 0 failed", err)
+        self.until_count(2 - len(out))
+
+    def test_a_max_time_that_expires_during_the_start_is_reported(self):
+        _, err = self.work("-q", "--max-time", "200ms", self.queue, "cat", expect=75, url="amqp://127.0.0.1:1")
+        self.assertIn("--max-time expired before the worker could take tasks from 127.0.0.1:1", err)
 
     def test_the_command_can_stop_the_worker(self):
         self.given(b"1", b"2")

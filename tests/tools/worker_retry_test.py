@@ -304,13 +304,27 @@ class BrokenDeploy(RetryCase):
                                              command), expect=status)[1]
                 self.assertNotIn("failures in a row", err)
 
+    def test_an_explicit_breaker_and_one_that_guards_dropped_tasks_count_every_failure(self):
+        for options, limit, command in (
+                (("--breaker", "3", "--retry", "none"), 3, "false"),
+                (("--breaker", "3", "--retry", "1h"), 3, "exit 75"),
+                (("--breaker", "3", "--retry", "none", "--failed-queue", "drop"), 3, "false"),
+                (("--retry", "none", "--failed-queue", "drop"), 20, "false")):
+            with self.subTest(options=options):
+                self.given(*[b""] * 50)
+                process = self.start("--exit-when-idle", "20s", *options, self.queue, "--shell", command)
+                self.hear(process, f"{limit} failures in a row")
+                process.send_signal(signal.SIGINT)
+                self.finish(process, expect=130)
+                self.assertGreaterEqual(self.channel.queue_purge(self.queue).method.message_count, 45 - limit)
+
     def test_old_tasks_that_fail_again_hold_up_no_new_one(self):
-        self.given(b"bad", b"bad")
+        self.given(*[b"bad"] * 20)
         self.publish(*[b"bad"] * 20, headers={"task-attempt": 1})
         self.publish(b"good")
         begun = time.monotonic()
-        process = self.start("--breaker", "2", "--retry", "1h*", self.queue, "grep", "good")
-        self.hear(process, "2 failures in a row")
+        process = self.start("--retry", "1h*", self.queue, "grep", "good")
+        self.hear(process, "20 failures in a row")
         self.hear(process, "a task has succeeded")
         self.assertLess(time.monotonic() - begun, 20)
 

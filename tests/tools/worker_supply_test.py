@@ -226,6 +226,12 @@ class Batches(SupplyCase):
         out, _ = self.work("--batch", "9", "--exit-when-empty", self.queue, "--shell", "cat <&3")
         self.assertEqual([json.loads(line)["id"] for line in out.splitlines()], ["a", "b"])
 
+    def test_a_stop_code_acknowledges_no_task_of_a_batch(self):
+        self.fill(self.queue, range(10))
+        self.work("--batch", "10", "--batch-wait", "1m", self.queue, "--shell", "read -r first; exit 99", expect=75)
+        self.assertEqual(sorted(self.lines("--batch", "10", "--exit-when-empty", self.queue, *ECHO)),
+                         [[self.queue, str(each), "1"] for each in range(10)])
+
     def test_a_terminated_batch_goes_back_and_its_tasks_then_run_alone(self):
         self.fill(self.queue, range(50))
         worker = self.start("--batch", "50", "--batch-wait", "1m", "--drain-timeout", "1ms", self.queue,

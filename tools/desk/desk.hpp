@@ -39,8 +39,8 @@ enum class drain_state {
 enum class copy_result {
     kept, // a queue has it, and the broker has confirmed that
     not_kept,
-    no_rung,   // it is missing, and cannot be declared
-    forbidden, // the user may not publish: no further copy will be kept
+    no_rung,   // it is missing and cannot be declared, or the copy is too large for it
+    forbidden, // the user may not publish, or the task fits no frame: the worker must stop
 };
 
 /// The machine that decides what becomes of a worker's tasks. It has no I/O and no clock: its owner

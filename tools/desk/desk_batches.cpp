@@ -33,15 +33,18 @@ std::vector<delivery_number> desk::batch_behind(const held_task& first) const {
     return result;
 }
 
-/// A command that was terminated for one task's sake has done none, whatever it says.
+/// A command that was terminated for one task's sake has done none, whatever it says. Only exit
+/// status 0 acknowledges a batch: a command that exits with a stop code may have read only a part.
 void desk::end_batch(const held_task& first, const run_result& how) {
     const auto members = find([&](const held_task& each) { return each.run_of == first.number; });
-    const bool is_done = how.what <= verdict::done_then_drain && !first.is_terminated;
-    if (is_done && how.what == verdict::done_then_drain)
+    const bool asks_to_stop = how.what == verdict::done_then_drain && !first.is_terminated;
+    const bool is_done =
+        asks_to_stop ? how.exit_status == 0 : how.what == verdict::done && !first.is_terminated;
+    if (asks_to_stop)
         ask_for_end(first, "asked for it with " + how.error);
     if (is_done) {
         channels_.pass_slot_on(first, now_);
-    } else if (!first.is_terminated) {
+    } else if (!first.is_terminated && !asks_to_stop) {
         tell(first, {.what = task_event::kind::batch_failed,
                      .error = how.error,
                      .count = members.size(),
@@ -60,6 +63,8 @@ void desk::end_batch(const held_task& first, const run_result& how) {
             each.result.exit_status = how.exit_status;
         if (is_done || each.abandoned_as)
             finish(each, {each.abandoned_as.value_or(task_fate::done), own_time});
+        else if (asks_to_stop && each.bound_channel())
+            finish(each, {task_fate::handed_back});
         else
             turns_[each.slot].push_back(number);
     }

@@ -150,7 +150,8 @@ void desk::heed(const task_end& how) {
         }
         return breaker_.on_success();
     }
-    if (!how.is_evidence)
+    const bool has_failed = how.fate == task_fate::retried || how.fate == task_fate::failed;
+    if (!(options_.counts_every_failure ? has_failed : how.is_evidence))
         return;
     if (breaker_.on_failure(now_))
         tell({.what = task_event::kind::breaker_opened, .count = options_.failure_count_max});

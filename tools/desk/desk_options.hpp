@@ -24,6 +24,8 @@ struct desk_options {
     bool has_commands = true;
     ladder retries = {};
     std::uint64_t failure_count_max = 20; // until the breaker opens; 0: never
+    /// False: the breaker counts only the failures that have task_end::is_evidence.
+    bool counts_every_failure = false;
     std::uint64_t task_count_max = std::numeric_limits<std::uint64_t>::max();
     std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};

@@ -15,6 +15,13 @@ bool has_goal(const shift_options& how, const desk_options& rules) {
            rules.task_count_max != std::numeric_limits<std::uint64_t>::max();
 }
 
+/// When the time is over for a worker that is still starting.
+time_point start_deadline(const shift_options& options, time_point now) {
+    if (!options.time_max)
+        return never;
+    return options.time_max->count() > 0 ? now + *options.time_max : now + shift::start_time_max;
+}
+
 /// True once, when the deadline has passed.
 bool take_due(time_point& deadline, time_point now) {
     const bool is_due = deadline <= now;
@@ -30,7 +37,7 @@ shift::shift(desk& tasks, const shift_options& how, time_point now)
       options_(how),
       status_(has_goal(how, tasks.options())),
       idle_(how.ends_when_empty, how.idle_time_max),
-      time_over_at_(how.time_max ? now + *how.time_max : never) {}
+      time_over_at_(start_deadline(how, now)) {}
 
 std::optional<shift_event> shift::poll() {
     if (events_.empty())
@@ -56,8 +63,12 @@ void shift::on_deadline(const reader_state& reader, time_point now) {
             status_.on_fault(status_try_later);
         stop(now);
     }
-    if (take_due(drain_over_at_, now) && tasks_.busy_count() > 0)
-        give_up(kind::drain_time_over, now);
+    if (take_due(drain_over_at_, now)) {
+        if (tasks_.busy_count() > 0)
+            give_up(kind::drain_time_over, now);
+        else if (is_stopped_ && reader.pending > 0)
+            give_up(kind::unread, now);
+    }
     if (take_due(reader_check_at_, now))
         watch_reader(reader, now);
     if (take_due(settle_over_at_, now) && !tasks_.is_at_end()) {
@@ -71,6 +82,8 @@ void shift::on_deadline(const reader_state& reader, time_point now) {
 
 void shift::on_working(time_point now) {
     phase_ = phase::working;
+    if (options_.time_max == std::chrono::milliseconds{0})
+        time_over_at_ = now;
     see_desk(now);
 }
 

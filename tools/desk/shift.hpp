@@ -68,6 +68,8 @@ class shift {
     /// From the end of its last task until the broker has answered all. A task that goes back may
     /// need 5 s.
     static constexpr std::chrono::seconds settle_time_max{8};
+    /// A time_max of 0 means: start, then stop at once. This limits that start.
+    static constexpr std::chrono::seconds start_time_max{10};
 
     shift(desk& tasks, const shift_options& how, time_point now);
 

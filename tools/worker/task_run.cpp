@@ -104,11 +104,13 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
         tell(desk::task_event::kind::noticed, info_, describe(notice, child_.pid()));
     };
     spec.family = tools_.family;
+    tools_.watchdog.on_command_start();
     child_ = child::start(strand_, std::move(spec),
                           [this](const child_result& result) { on_child_end(result); });
 }
 
 void task_run::terminate() {
+    is_terminated_ = true;
     if (child_.running())
         child_.terminate();
     else // only its output is unread
@@ -116,6 +118,7 @@ void task_run::terminate() {
 }
 
 void task_run::on_child_end(const child_result& result) {
+    tools_.watchdog.on_command_end();
     if (result.output_abandoned) {
         tools_.say.warning_once("a process that a command has left behind keeps its stdout or "
                                 "stderr open; redirect them, or each such task takes longer");
@@ -129,9 +132,13 @@ void task_run::on_child_end(const child_result& result) {
         if (const auto self = weak.lock())
             self->on_end_(how);
     };
+    // A terminated command can still exit with 0, but its task is not acknowledged, and its output
+    // may never be written.
+    const bool awaits_output = !is_terminated_ && (how.what == desk::verdict::done ||
+                                                   how.what == desk::verdict::done_then_drain);
     const auto printed = printed_;
     printed->end();
-    if (how.what == desk::verdict::done || how.what == desk::verdict::done_then_drain)
+    if (awaits_output)
         return printed->when_written(report);
     report();
 }

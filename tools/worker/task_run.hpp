@@ -8,6 +8,7 @@
 #include <worker/command_output.hpp>
 #include <worker/hand.hpp>
 #include <worker/options.hpp>
+#include <worker/stop_watchdog.hpp>
 #include <worker/task_info.hpp>
 
 #include <taskwire/message.hpp>
@@ -28,6 +29,7 @@ struct run_tools {
     output& out;
     command_output& printed;
     const std::shared_ptr<descendants>& family;
+    stop_watchdog& watchdog;
     std::function<void(const desk::task_event&)> on_event;
     terminal out_screen;
     terminal err_screen;
@@ -50,6 +52,7 @@ class task_run : public std::enable_shared_from_this<task_run> {
     ~task_run() = default;
 
     void start(const desk::order::run& what, hand& tasks);
+    /// `on_end` follows when the command has exited, whether or not its output can be written.
     void terminate();
     /// Kills the command at once, and reports nothing.
     void kill() const { child_.send(SIGKILL); }
@@ -72,6 +75,7 @@ class task_run : public std::enable_shared_from_this<task_run> {
     body_file file_; // if an argument names it
     std::shared_ptr<command_output::part> printed_;
     child child_;
+    bool is_terminated_ = false;
 };
 
 } // namespace taskwire::tools::worker

@@ -3,6 +3,7 @@
 #include <console/terminal.hpp>
 #include <io/escalate.hpp>
 #include <process/descendants.hpp>
+#include <worker/event_json.hpp>
 #include <worker/queue_setup.hpp>
 #include <worker/supply_options.hpp>
 
@@ -29,6 +30,24 @@ connect_options make_carrier_options(connect_options to, reporter& say) {
     return to;
 }
 
+stop_limits make_stop_limits(const worker_options& options) {
+    return {.max_time = options.time_max,
+            .drain_timeout = options.drain_timeout,
+            .kill_after = options.kill_after};
+}
+
+/// The watchdog's thread cannot use the reporter, which belongs to the event loop.
+std::function<std::string()> make_watchdog_message(const worker_options& options, reporter& say) {
+    return [is_json = options.logs_json, prefix = (say.line().enabled() ? "\n" : "") + say.tool()] {
+        constexpr std::string_view problem =
+            "the worker did not stop in time; killing its commands and exiting";
+        constexpr std::string_view remedy =
+            "this is a bug, please report it; the broker redelivers the unfinished tasks";
+        return is_json ? message_json("error", problem, remedy)
+                       : fmt::format("{}: {}\n  {}\n", prefix, problem, remedy);
+    };
+}
+
 } // namespace
 
 worker::worker(asio::io_context& io, const worker_options& options, const connect_options& to,
@@ -47,8 +66,10 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       queues_(make_queues()),
       desk_(make_desk_options(options)),
       shift_(desk_, make_shift_options(options), clock::now()),
+      signals_(strand_),
+      watchdog_(make_stop_limits(options), make_watchdog_message(options, say)),
       crew_(strand_, desk_,
-            run_tools{options, say, out_, printed_, family_,
+            run_tools{options, say, out_, printed_, family_, watchdog_,
                       [this](const desk::task_event& what) { on_event(what); },
                       examine_terminal(STDOUT_FILENO, options.shared.color),
                       examine_terminal(STDERR_FILENO, options.shared.color)},
@@ -56,8 +77,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       lookout_(strand_, options, say, crew_, watch_, carrier_),
       census_(strand_, queues_, crew_, carrier_, watch_, say),
       changed_(strand_),
-      alarm_(strand_),
-      signals_(strand_) {
+      alarm_(strand_) {
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         out_.before_write([this] { say_.line().erase(); });
@@ -68,6 +88,7 @@ int worker::run() {
         shift_.on_signal(number, exit_by_signal(number), clock::now());
         carry_out();
     });
+    watchdog_.start();
     const auto on_end = [this](const std::exception_ptr& fault) {
         signals_.stop();
         alarm_.stop();

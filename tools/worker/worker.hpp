@@ -13,6 +13,7 @@
 #include <worker/crew.hpp>
 #include <worker/lookout.hpp>
 #include <worker/options.hpp>
+#include <worker/stop_watchdog.hpp>
 
 #include <asio/cancellation_signal.hpp>
 #include <asio/io_context.hpp>
@@ -83,12 +84,13 @@ class worker {
     work_queues queues_;
     desk::desk desk_;
     desk::shift shift_;
+    end_signals signals_;
+    stop_watchdog watchdog_;
     crew crew_;
     lookout lookout_;
     census census_;
     wake_up changed_;
     alarm_clock alarm_; // of the shift
-    end_signals signals_;
     asio::cancellation_signal abort_start_;
     client client_;
     bool is_lost_ = false; // the connection, for good

@@ -113,6 +113,7 @@ void worker::on_connection_ended(const close_reason& why) {
 
 /// A closed stdout ends the worker, as it ends any filter, but in order.
 void worker::on_output_failure(std::error_code why) {
+    watchdog_.on_abort();
     if (why != std::errc::broken_pipe)
         fail({"cannot write to stdout: " + why.message(), {}, exit_code::temporary});
     shift_.on_output_lost(exit_by_signal(SIGPIPE), clock::now());
@@ -140,6 +141,7 @@ void worker::carry_out() {
 
 void worker::watch_shift() {
     alarm_.ring_by(shift_.deadline(), [this] {
+        watchdog_.on_stdout_written(out_.written());
         shift_.on_deadline({out_.written(), out_.pending()}, clock::now());
         carry_out();
     });
@@ -160,6 +162,14 @@ void worker::obey(const desk::shift_event& what) {
         ::_exit(exit_by_signal(what.signal));
     case said::draining:
         return lookout_.on_draining();
+    case said::time_over:
+        if (shift_.is(phase::starting)) {
+            return say_.error(
+                fmt::format("--max-time expired before the worker could take tasks from {}",
+                            context_.hosts),
+                "check that the broker is available, or raise --max-time");
+        }
+        [[fallthrough]];
     default:
         return lookout_.say(describe(what, options_, context_.hosts));
     }

@@ -28,6 +28,8 @@ void conduct::on_ended(number task, const tools::desk::run_result& how) {
     if (how.what > verdict::done_then_drain || known.is_terminated)
         return;
     is_end_asked_ = is_end_asked_ || how.what == verdict::done_then_drain;
+    if (known.is_in_batch && how.what == verdict::done_then_drain)
+        return;
     done_[known.what.task] = time_.now();
     failure_count_ = 0;
 }
@@ -188,11 +190,18 @@ void conduct::see(const order::resume&) const {
 }
 
 void conduct::see(const order::tell& what) {
+    using kind = tools::desk::task_event::kind;
     const tools::desk::task_event& event = what.what;
-    if (event.what == tools::desk::task_event::kind::dropped && event.error.starts_with("crash"))
+    const bool is_crash = event.error.starts_with("crash");
+    if (event.what == kind::dropped && is_crash)
         used_at_ = time_.now();
-    if (event.what != tools::desk::task_event::kind::retried || event.count != 2 ||
-        book_.plan(static_cast<std::uint32_t>(std::stoul(event.task))).exit_status == 75)
+    const bool is_retried = event.what == kind::retried;
+    const bool counts =
+        options_.counts_every_failure
+            ? is_retried || ((event.what == kind::kept || event.what == kind::dropped) && !is_crash)
+            : is_retried && event.count == 2 &&
+                  book_.plan(static_cast<std::uint32_t>(std::stoul(event.task))).exit_status != 75;
+    if (!counts)
         return;
     ++failure_count_;
     failed_at_ = time_.now();

@@ -94,7 +94,7 @@ class conduct {
     std::map<number, delivered> hand_;
     std::map<std::uint32_t, time_point> done_; ///< here
     std::uint64_t task_count_ = 0;
-    std::uint64_t failure_count_ = 0; ///< of first attempts, since the last success
+    std::uint64_t failure_count_ = 0; ///< that the breaker counts, since the last success
     time_point failed_at_;            ///< the last of them
     std::set<std::size_t> deleted_;   ///< queues
     bool is_stopped_ = false;

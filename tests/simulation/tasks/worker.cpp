@@ -112,11 +112,12 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
         unread_runs_.insert(task);
         return;
     }
-    bool asks_for_end = false;
-    for (const task_number each : members) {
-        book_.on_done(taken_.at(each).what.task);
-        asks_for_end |= book_.plan(taken_.at(each).what.task).asks_for_end;
-    }
+    const bool asks_for_end = std::ranges::any_of(members, [this](task_number each) {
+        return book_.plan(taken_.at(each).what.task).asks_for_end;
+    });
+    if (!asks_for_end || members.size() == 1) // a stop code leaves open how far a batch has come
+        for (const task_number each : members)
+            book_.on_done(taken_.at(each).what.task);
     end_run(task, {.what = asks_for_end ? verdict::done_then_drain : verdict::done});
 }
 
@@ -126,7 +127,8 @@ void worker::end_run(task_number task, tools::desk::run_result how) {
     end_judge_.on_task();
     const auto& members = taken_.at(task).run_with;
     for (const task_number each : members) {
-        if (how.died_of_stop || (members.size() > 1 && how.what == verdict::failed))
+        if (how.died_of_stop ||
+            (members.size() > 1 && how.what != verdict::done && how.what <= verdict::failed))
             book_.on_stopped(taken_.at(each).what.task);
         judge_.on_ended(each, how);
     }

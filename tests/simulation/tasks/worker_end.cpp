@@ -87,6 +87,7 @@ void worker::lose_output() {
         end_judge_.on_fault(128 + SIGPIPE);
         end_judge_.on_final_loss();
         shift_.on_output_lost(128 + SIGPIPE, self_.now());
+        await_end(end_time_max);
         carry_out();
     });
 }

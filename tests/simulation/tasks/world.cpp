@@ -71,6 +71,7 @@ std::string describe(const tasks::worker_options& how) {
     add("strict", desk.is_strict);
     add("rate_ms", std::chrono::ceil<milliseconds>(desk.rate.interval).count());
     add("breaker", desk.failure_count_max);
+    add("every_failure", desk.counts_every_failure);
     add("tasks", desk.task_count_max == UINT64_MAX ? 0 : desk.task_count_max);
     add("empty", how.shift.ends_when_empty);
     add("idle_ms", how.shift.idle_time_max.value_or(0ms).count());
@@ -99,6 +100,7 @@ class task_world {
         desk.retries.delays.times = {1s, 10s, 60s};
         desk.retries.delays.times.resize(roll.below(4));
         desk.failure_count_max = roll.chance(50) ? 0 : roll.between(1, 5);
+        desk.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
         if (roll.chance(10))
             desk.retries.at_end = tools::desk::next_step::drop;
         draw_supply();

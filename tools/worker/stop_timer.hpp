@@ -1,0 +1,68 @@
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+namespace taskwire::tools::worker {
+
+/// The deadlines of a stop, as the command line states them.
+struct stop_limits {
+    std::optional<std::chrono::milliseconds> max_time = {};
+    std::optional<std::chrono::milliseconds> drain_timeout = {};
+    std::chrono::milliseconds kill_after{0};
+    /// For handing tasks back and closing the connections. That takes less than half as long, even
+    /// if the broker does not answer.
+    std::chrono::milliseconds cleanup_time{60'000};
+    /// After the third signal, when the worker only has to exit.
+    std::chrono::milliseconds exit_time{5'000};
+};
+
+/// The few facts about a stopping worker that tell whether it may still wait.
+struct stop_progress {
+    int signal_count = 0;
+    bool is_aborted = false; // it terminates its commands without a second signal
+    std::size_t running_commands = 0;
+    std::uint64_t stdout_bytes = 0; // written so far
+};
+
+/// Decides when a stop is overdue. It deliberately shares no code and no state with desk::shift,
+/// whose bugs it has to catch. Its time starts with the stop. *Thread safety*: none.
+class stop_timer {
+  public:
+    using duration = std::chrono::milliseconds;
+
+    explicit stop_timer(const stop_limits& limits) : limits_(limits) {
+        if (limits.drain_timeout)
+            deadline_ = *limits.drain_timeout + limits.kill_after + limits.cleanup_time;
+    }
+
+    void advance(duration step, const stop_progress& progress) {
+        elapsed_ += step;
+        if (progress.signal_count >= 2 || progress.is_aborted)
+            deadline_ = std::min(deadline_, elapsed_ + limits_.kill_after + limits_.cleanup_time);
+        if (progress.signal_count >= 3)
+            deadline_ = std::min(deadline_, elapsed_ + limits_.exit_time);
+        if (progress.running_commands > 0 || progress.stdout_bytes != stdout_bytes_)
+            active_at_ = elapsed_;
+        stdout_bytes_ = progress.stdout_bytes;
+    }
+
+    /// A stop without a deadline may last as long as a command runs or stdout is being read.
+    bool is_overdue() const {
+        return elapsed_ >= (deadline_ != none ? deadline_ : active_at_ + limits_.cleanup_time);
+    }
+
+  private:
+    static constexpr duration none = duration::max();
+
+    stop_limits limits_;
+    duration elapsed_{0};
+    duration deadline_ = none;
+    duration active_at_{0};
+    std::uint64_t stdout_bytes_ = 0;
+};
+
+} // namespace taskwire::tools::worker
