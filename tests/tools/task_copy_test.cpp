@@ -147,7 +147,7 @@ TEST_SUITE("copy for the failed queue") {
 
     TEST_CASE("can do without its longest header") {
         task_copy copy({}, a_note(), "id", "guest");
-        copy.drop_longest();
+        CHECK(copy.shrink());
         const auto properties = copy.properties();
         CHECK(text_of(headers_of(properties), "task-stderr") == "absent");
         CHECK(text_of(headers_of(properties), "task-error") == "exit status 2: boom");

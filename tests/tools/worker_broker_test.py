@@ -341,6 +341,29 @@ class Failures(WorkerCase):
         process.send_signal(signal.SIGTERM)
         self.finish(process, expect=0)
 
+    def test_a_task_whose_headers_fill_a_frame_is_kept_and_blocks_no_slot(self):
+        self.addCleanup(self.channel.queue_delete, self.rung(100))
+        empty = pika.BasicProperties(headers={"large": ""}, delivery_mode=2)
+        size_max = 131_072 - 8 - 12 - len(b"".join(empty.encode()))  # less the frame's and the header's own
+        for room, attempts in ((0, 1), (20, 1), (100, 2), (200, 2)):
+            with self.subTest(room=room):
+                headers = {"large": "x" * (size_max - room)}
+                self.given(b"bad", headers=headers, delivery_mode=2)
+                self.publish(b"good")
+                out, err = self.work("--retry", "100ms", "--max-tasks", str(attempts + 1), self.queue,
+                                     "sh", "-c", 'echo "$0"; [ "$0" = good ]', "{}", expect=1)
+                self.assertEqual(sorted(out.split()), [b"bad"] * attempts + [b"good"])
+                self.assertIn("lacks some of the worker's task-* headers", err)
+                self.until_count(1, self.failed)
+                _, properties, body = self.take(self.failed)
+                self.assertEqual((body, properties.headers["large"]), (b"bad", headers["large"]))
+
+    def test_a_task_whose_headers_exceed_a_frame_stops_the_worker_and_stays(self):
+        self.given(b"task", headers={"large": "x" * 10_000})
+        _, err = self.work(self.queue, "false", expect=78, url=self.broker + "?frame_max=8192")
+        self.assertIn("its headers are larger than an AMQP frame", err)
+        self.until_count(1)
+
     def test_a_copy_with_large_headers_goes_without_stderr(self):
         """A frame has room only for the task's own headers and the reason."""
         self.given(b"task", headers={"large": "x" * 128_000})

@@ -35,8 +35,9 @@ asio::awaitable<copy_result> parking::keep(desk::order::copy where, task_copy co
         if (!is_usable)
             co_return copy_result::not_kept;
         auto outcome = co_await by_.publish(queue, copy.message(), body);
-        if (outcome.code() == errc::header_exceeds_frame_max) {
-            copy.drop_longest();
+        while (outcome.code() == errc::header_exceeds_frame_max && copy.shrink()) {
+            say_.warning_once("a task's headers nearly fill an AMQP frame; its copy keeps them, "
+                              "but lacks some of the worker's task-* headers");
             auto again = co_await by_.publish(queue, copy.message(), body);
             outcome = std::move(again);
         }
@@ -58,6 +59,8 @@ copy_result parking::judge(const desk::order::copy& where, const publish_outcome
     // A task that goes back needs no copy: it is requeued.
     if (outcome.code() == reply_code::access_refused && where.to != place::own_queue)
         return refuse(advise(outcome.code(), outcome.text(), context(queue_of(where))));
+    if (outcome.code() == errc::header_exceeds_frame_max && where.to != place::own_queue)
+        return judge_oversized(where);
     if (outcome.what() == publish_outcome::kind::returned) {
         const copy_result result = judge_return(where);
         if (result != copy_result::not_kept)
@@ -65,6 +68,23 @@ copy_result parking::judge(const desk::order::copy& where, const publish_outcome
     }
     tell(where, fmt::format("{} ({})", to_string(outcome.what()), outcome.text()));
     return copy_result::not_kept;
+}
+
+/// Even the smallest copy does not fit into a frame, so trying again would block the slot forever.
+copy_result parking::judge_oversized(const desk::order::copy& where) {
+    if (where.retry_in) { // without its count of attempts the task would be retried forever
+        say_.warning_once(fmt::format("a task's headers leave no room to count its attempts; it is "
+                                      "moved to {} without a retry",
+                                      queues_.failed));
+        return copy_result::no_rung;
+    }
+    return refuse(
+        {fmt::format("cannot move a task to {}: its headers are larger than an AMQP frame",
+                     queue_of(where)),
+         fmt::format("the task stays in '{}'; raise frame_max in the broker and in the "
+                     "URL (?frame_max=BYTES), or remove the task",
+                     queues_.work),
+         exit_code::configuration});
 }
 
 /// Somebody has deleted the queue, unless it is a rung that was never there.

@@ -30,7 +30,7 @@ struct parking_queues {
 class parking {
   public:
     struct handlers {
-        /// The user may not publish, so no copy can be kept.
+        /// No copy can be kept: the user may not publish, or a task does not fit into a frame.
         std::function<void(const advice&)> on_refused;
         /// A rung that was there has been deleted.
         std::function<void(std::chrono::milliseconds time)> on_missing_rung;
@@ -55,6 +55,7 @@ class parking {
     asio::awaitable<bool> declare_once(desk::order::copy where);
     asio::awaitable<std::string> declare_rung(std::chrono::milliseconds time);
     desk::copy_result judge(const desk::order::copy& where, const publish_outcome& outcome);
+    desk::copy_result judge_oversized(const desk::order::copy& where);
     desk::copy_result judge_return(const desk::order::copy& where);
     advice_context context(const std::string& queue) const;
     desk::copy_result refuse(const advice& what);

@@ -45,7 +45,9 @@ std::chrono::milliseconds shorten(std::string_view expiration, std::chrono::mill
 
 task_copy::task_copy(const spec::basic::properties& original, const failure_note& note,
                      std::string_view id, std::string_view login)
-    : copy_(original, id, login) {
+    : copy_(original, id, login),
+      is_for_failed_queue_(!note.retry_in),
+      has_generated_id_(!message_id_of(original)) {
     copy_.expire_after(note.retry_in);
     table& headers = copy_.headers();
     for (const std::string_view replaced :
@@ -86,7 +88,7 @@ void task_copy::add_history(const failure_note& note) {
 
 task_copy::task_copy(const spec::basic::properties& original, const requeue_note& note,
                      std::string_view id, std::string_view login)
-    : copy_(original, id, login) {
+    : copy_(original, id, login), has_generated_id_(!message_id_of(original)) {
     if (original.expiration) {
         copy_.expire_after(
             shorten(*original.expiration, note.ran_for.value_or(std::chrono::milliseconds{0})));
@@ -104,6 +106,41 @@ void task_copy::note_delay(const std::optional<delay_note>& note) {
         copy_.headers().append(due_in_header, std::int64_t{note->due_in.count()});
     if (note && note->due_at)
         copy_.headers().append(due_at_header, std::int64_t{note->due_at->count()});
+}
+
+bool task_copy::shrink() {
+    table& headers = copy_.headers();
+    switch (shrink_count_++) {
+    case 0:
+        headers.erase("task-stderr").erase("task-history");
+        return true;
+    case 1:
+        headers.erase("task-host").erase("task-failed-at").erase("task-first-failed-at");
+        headers.erase("task-exchange").erase("task-routing-key");
+        headers.erase(due_in_header).erase(due_at_header);
+        return true;
+    case 2:
+        headers.erase("task-error");
+        return true;
+    case 3:
+        headers.erase("task-exit").erase("task-queue");
+        return true;
+    case 4:
+        if (is_for_failed_queue_)
+            headers.erase("task-attempt");
+        remove_generated_id();
+        return true;
+    default:
+        return false;
+    }
+}
+
+void task_copy::remove_generated_id() {
+    if (!has_generated_id_)
+        return;
+    spec::basic::properties without_id = copy_.properties();
+    without_id.message_id.reset();
+    copy_ = message_copy(without_id, {}, without_id.user_id.value_or(""));
 }
 
 void task_copy::put_on_lease(std::string_view queue, std::uint64_t turn) {

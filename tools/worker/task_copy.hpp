@@ -71,13 +71,20 @@ class task_copy {
     const message_copy& message() const { return copy_; }
     spec::basic::properties properties() const { return copy_.properties(); }
 
-    /// Call it if the header is too large: the copy must be published all the same.
-    void drop_longest() { copy_.headers().erase("task-stderr").erase("task-history"); }
+    /// For a copy whose properties do not fit into a frame: removes the least important of the
+    /// worker's headers that are left, and never one of the task's own. The counts of attempts and
+    /// crashes stay unless the copy is for the failed queue. Returns false if nothing more can go.
+    bool shrink();
 
   private:
     void add_history(const failure_note& note);
 
+    void remove_generated_id();
+
     message_copy copy_;
+    bool is_for_failed_queue_ = false;
+    bool has_generated_id_ = false;
+    int shrink_count_ = 0;
 };
 
 } // namespace taskwire::tools::worker
