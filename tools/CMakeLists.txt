@@ -77,7 +77,7 @@ taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
         event_json.cpp event_text.cpp file_name.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
-        statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
+        statistics.cpp stop_watchdog.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
         task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)

@@ -39,7 +39,8 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     bodies_test.cpp command_output_test.cpp early_tasks_test.cpp event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
-    health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp substitution_test.cpp
+    health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp stop_watchdog_test.cpp
+    substitution_test.cpp
     task_copy_test.cpp task_environment_test.cpp task_test.cpp verdict_test.cpp
     waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
@@ -70,7 +71,7 @@ set_tests_properties(tools.producer-faults PROPERTIES TIMEOUT 600)
 set(worker_programs $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>
     ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
 foreach(part IN ITEMS broker commands delay ending failed faults health limits log output policies
-        retry rights supply topology)
+        retry rights stop_matrix supply topology)
     add_test(NAME tools.worker-${part}
         COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_${part}_test.py
             ${worker_programs} ${CMAKE_BINARY_DIR}/broker)
