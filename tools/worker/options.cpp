@@ -134,7 +134,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "it after this time ({default})"},
          {"--stop-codes", takes_statuses(out.stop_codes),
           "exit statuses that say: done, and take no more tasks ({default}): none, or a list: "
-          "1,3,70-79"},
+          "1,3,70-79. A batch of several tasks goes back to the queue instead"},
          {"-0,--null", takes::nothing(out.null_terminated),
           "without a command, or with --batch: end each body with NUL instead of newline"},
          {"--jsonl", takes::nothing(out.writes_json),
@@ -164,7 +164,8 @@ option_group retry_options(worker_options& out, raw_options& raw) {
           "a task whose worker died so often while it ran has failed for good ({default})"},
          {"--breaker", takes::number(out.failure_count_max, {0}),
           "after N failures in a row take no more tasks, but try one now and then until one "
-          "succeeds ({default}; 0: never)"},
+          "succeeds (0: never). If not given: {default}, counting only first attempts that will be "
+          "retried and did not exit with 75; with --failed-queue drop every failure counts"},
          {"--failed-queue", takes::text("NAME", raw.failed_queue),
           "where tasks are kept that have failed for good (QUEUE.failed); drop: nowhere; stop: "
           "end, and leave such a task in QUEUE"}}};
@@ -349,6 +350,7 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
         return line.answer;
     read_operands(arguments, line, raw.supply, options);
     complete(options, raw, line.given.contains("--shell"));
+    options.is_breaker_explicit = line.given.contains("--breaker");
     check(options.shared);
     if (raw.passes_url)
         options.passed_url = choose_url(options.shared);

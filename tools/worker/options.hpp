@@ -43,6 +43,7 @@ struct worker_options {
     desk::exit_statuses stop_codes = desk::exit_statuses{}.set(99);
     desk::ladder retries;
     std::uint64_t failure_count_max = 20;                // --breaker; 0: none
+    bool is_breaker_explicit = false;                    // --breaker was given
     bool kills_on_lost = false;                          // --on-lost kill
     on_cancel when_cancelled = on_cancel::consume_again; // by the broker
 

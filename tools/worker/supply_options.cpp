@@ -149,6 +149,8 @@ desk::desk_options make_desk_options(const worker_options& from) {
                               .is_strict = from.is_strict,
                               .rate = from.rate,
                               .batch_wait = from.batch_wait};
+    result.counts_every_failure =
+        from.is_breaker_explicit || from.retries.at_end == desk::next_step::drop;
     result.task_count_max = from.task_count_max.value_or(result.task_count_max);
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
