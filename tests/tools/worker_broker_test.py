@@ -345,7 +345,7 @@ class Failures(WorkerCase):
         self.addCleanup(self.channel.queue_delete, self.rung(100))
         empty = pika.BasicProperties(headers={"large": ""}, delivery_mode=2)
         size_max = 131_072 - 8 - 12 - len(b"".join(empty.encode()))  # less the frame's and the header's own
-        for room, attempts in ((0, 1), (20, 1), (100, 2), (200, 2)):
+        for room, attempts in ((30, 1), (100, 2), (200, 2)):  # the publisher adds a header of 27 bytes
             with self.subTest(room=room):
                 headers = {"large": "x" * (size_max - room)}
                 self.given(b"bad", headers=headers, delivery_mode=2)
