@@ -61,26 +61,25 @@ taskwire_add_room(cli
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room(broker
-    SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp message_copy.cpp
-        message_id.cpp queue_plan.cpp queues.cpp retry_delays.cpp table_json.cpp work_queue_name.cpp
-        base64.cpp file_name.cpp high_priority_rungs.cpp task_line.cpp
+    SOURCES advice.cpp base64.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
+        high_priority_rungs.cpp message_copy.cpp message_id.cpp queue_plan.cpp queues.cpp
+        retry_delays.cpp table_json.cpp task_line.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_desk nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # The tools without main(), for their tests. No tool sees another.
 taskwire_add_room(producer
-    SOURCES delimiter.cpp doubtful_tasks.cpp kept_input.cpp kept_parts.cpp options.cpp postponement.cpp
-        producer.cpp producer_outcomes.cpp producer_target.cpp property_builder.cpp record_count.cpp
-        json_object.cpp json_task.cpp original_values.cpp producer_messages.cpp
-        records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
+    SOURCES delimiter.cpp doubtful_tasks.cpp json_object.cpp json_task.cpp kept_input.cpp
+        kept_parts.cpp options.cpp original_values.cpp postponement.cpp producer.cpp
+        producer_messages.cpp producer_outcomes.cpp producer_target.cpp property_builder.cpp
+        record_count.cpp records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES bodies.cpp census.cpp command_output.cpp crew.cpp crew_acks.cpp crew_orders.cpp
-        event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
-        command_check.cpp
-        stderr_log.cpp
+    SOURCES bodies.cpp census.cpp command_check.cpp command_output.cpp crew.cpp crew_acks.cpp
+        crew_orders.cpp event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
-        statistics.cpp substitution.cpp supply_options.cpp task.cpp task_copy.cpp
-        task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp
+        statistics.cpp stderr_log.cpp stop_watchdog.cpp substitution.cpp supply_options.cpp task.cpp
+        task_copy.cpp task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp
+        worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check

@@ -31,7 +31,7 @@ struct parking_queues {
 class parking {
   public:
     struct handlers {
-        /// The user may not publish, so no copy can be kept.
+        /// No copy can be kept: the user may not publish, or a task does not fit into a frame.
         std::function<void(const advice&)> on_refused;
         /// A rung has confirmed a copy, which stays there for `at_least` so long.
         std::function<void(const std::string& rung, std::chrono::milliseconds at_least)> on_waiting;
@@ -64,6 +64,7 @@ class parking {
     asio::awaitable<std::string> declare_rung(std::chrono::milliseconds time);
     desk::copy_result judge(const destination& where, const publish_outcome& outcome);
     desk::copy_result judge_return(const destination& where);
+    desk::copy_result judge_oversized(const destination& where);
     advice_context context(const std::string& queue) const;
     desk::copy_result refuse(const advice& what);
     void tell(const destination& where, const std::string& problem);
