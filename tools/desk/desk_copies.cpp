@@ -131,8 +131,7 @@ void desk::on_copied(held_task& task) {
         expected_.add(id, attempt + 1, now_ + *task.copy.retry_in);
     // A task that has failed before, or asks for another time, says little about the command.
     const bool is_evidence = attempt == 1 && result.exit_status != status_try_later;
-    finish(task, {task_fate::retried, result.wall_time, *task.copy.retry_in, task.copy.rung,
-                  is_evidence});
+    finish(task, {task_fate::retried, result.wall_time, *task.copy.retry_in, is_evidence});
 }
 
 void desk::on_not_copied(held_task& task) {

@@ -28,7 +28,6 @@ struct task_end {
     task_fate fate = task_fate::done;
     std::chrono::milliseconds wall_time{0};
     std::chrono::milliseconds retry_in{0}; // if it is retried
-    std::chrono::milliseconds rung{0};     // where it waits; a little longer, because of jitter
     bool is_evidence = false;              // that the command fails whatever the task
 };
 

@@ -127,9 +127,9 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
 }
 
 void task_run::terminate() {
+    is_terminated_ = true;
     if (logged_)
         logged_->stop_waiting();
-    is_terminated_ = true;
     if (child_.running())
         child_.terminate();
     else // only its output is unread
