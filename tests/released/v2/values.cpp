@@ -88,8 +88,8 @@ TEST_CASE("v2: a subscription and its pauses") {
     life.shorten_pause();
     life.want(aim::end);
     CHECK(life.next() == step::none);
-    CHECK(proto::interruption_of({.code = reply_code::access_refused}) == interruption::gone);
-    CHECK_FALSE(proto::is_away_answer({.code = reply_code::access_refused}));
+    CHECK(proto::interruption_of({reply_code::access_refused, "no"}) == interruption::gone);
+    CHECK_FALSE(proto::is_away_answer({reply_code::access_refused, "no"}));
     CHECK_FALSE(proto::away_answers().front().words.empty());
 
     proto::growing_pause pause{1s, 3s};
@@ -106,7 +106,7 @@ TEST_CASE("v2: a position in a stream") {
     CHECK((position.is_possible() && position.is_likely({})));
     const table arguments = position.begin({}, timestamp{0}, true);
     CHECK(arguments.find("x-stream-offset")->as_integer() == 41);
-    CHECK_FALSE(position.refused({.code = reply_code::access_refused}));
+    CHECK_FALSE(position.refused({reply_code::access_refused, "no"}));
 }
 
 TEST_CASE("v2: the secret of the next login") {
