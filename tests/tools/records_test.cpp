@@ -97,7 +97,7 @@ TEST_CASE("UTF-16 is detected before the first line, with or without a byte orde
     CHECK(converter_for("\xff\xfex\0\n\0"s) == "iconv -f UTF-16 -t UTF-8");
     CHECK(converter_for("\xfe\xff\0x\0\n"s) == "iconv -f UTF-16 -t UTF-8");
     for (const std::u16string_view text :
-         {u"aa\r\nbb\r\n", u"no newline", u"\nx", u"да\n", u"日本\n"}) {
+         {u"aa\r\nbb\r\n", u"no newline", u"\nx", u"да\n", u"日本\n", u"上海\r\n", u"一个\n"}) {
         std::string little;
         std::string big;
         for (const char16_t unit : text) {

@@ -23,16 +23,23 @@ std::string with_plain_line_ends(std::string_view text) {
     return result;
 }
 
-/// True if the text starts with two Latin-1 characters in UTF-16, or its first newline is one.
+/// True if the text starts with two Latin-1 characters in UTF-16, or its first line end is one.
 /// `low` is the offset of the low byte within a code unit.
 bool is_utf16(std::string_view text, std::size_t low) {
     const auto is_latin1 = [text, low](std::size_t unit) {
         const std::size_t at = 2 * unit;
         return at + 2 <= text.size() && text[at + low] != '\0' && text[at + 1 - low] == '\0';
     };
-    const std::size_t newline = text.find('\n');
-    return (is_latin1(0) && is_latin1(1)) ||
-           (newline != std::string_view::npos && newline % 2 == low && is_latin1(newline / 2));
+    const auto is_line_end = [&](std::size_t unit) {
+        return is_latin1(unit) &&
+               (text[(2 * unit) + low] == '\n' || text[(2 * unit) + low] == '\r');
+    };
+    // Either byte can also be half of another character, as in U+4E0A and U+4E00.
+    const auto is_in_line_end = [&](char byte) {
+        const std::size_t at = text.find(byte);
+        return at != std::string_view::npos && is_line_end(at / 2);
+    };
+    return (is_latin1(0) && is_latin1(1)) || is_in_line_end('\n') || is_in_line_end('\0');
 }
 
 } // namespace
