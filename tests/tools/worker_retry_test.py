@@ -86,6 +86,7 @@ class Ladder(RetryCase):
         _, err = self.work("--once", "--retry", "none", "--failed-queue", "drop", self.queue,
                            "false", expect=1)
         self.assertIn("failed: exit status 1; dropped", err)
+        self.assertNotIn(self.failed, err)
         self.assertEqual(self.count(), 0)
 
     def test_a_failed_task_may_stop_the_worker(self):

@@ -159,7 +159,7 @@ void lookout::summarize(std::uint64_t written) {
         return say_.plain(line);
     }
     worker_summary summary = counts_.summarize(now, options_.jobs);
-    if (options_.queues.size() == 1)
+    if (options_.queues.size() == 1 && options_.retries.at_end == desk::next_step::keep)
         summary.failed_queue = options_.queues.front().failed;
     if (crew_.tasks().is_paused())
         say_.warning("ended while every task failed; see why before you start it again");
