@@ -142,6 +142,14 @@ class Queues(SupplyCase):
 
 
 class Sources(SupplyCase):
+    def test_a_mistyped_exchange_creates_no_queue(self):
+        for tool in ([worker_support.WORKER], [worker_support.PRODUCER, "--create"]):
+            done = subprocess.run([*tool, "--url", self.broker, "--bind", "missing:a", self.queue, "true"],
+                                  capture_output=True, text=True, timeout=60)
+            self.assertEqual(done.returncode, 78, done.stderr)
+            self.assertIn("exchange 'missing' does not exist", done.stderr)
+            self.assertFalse(self.exists(self.queue) or self.exists(self.failed))
+
     def test_bind_adds_to_the_bindings_that_are_there(self):
         self.declare()
         self.channel.queue_bind(self.queue, "amq.direct", self.queue)

@@ -161,6 +161,18 @@ asio::awaitable<void> create_failed_queue(client on, std::string failed_queue) {
     co_await declare(on, plan_failed_queue(failed_queue, version_of(server)));
 }
 
+asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings) {
+    for (const binding& each : bindings) {
+        const spec::exchange::declare question{.exchange = each.exchange, .passive = true};
+        try {
+            co_await on.request(question);
+        } catch (const error& fault) {
+            if (fault.code() != reply_code::access_refused) // else binding will tell
+                throw;
+        }
+    }
+}
+
 asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<binding> bindings) {
     for (const binding& each : bindings) {
         const spec::queue::bind order{

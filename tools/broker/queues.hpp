@@ -47,6 +47,9 @@ asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue);
 /// The same for an exchange.
 asio::awaitable<bool> exchange_may_exist(client on, std::string exchange);
 
+/// Throws if the exchange of a binding is missing. Call it before a queue is created for them.
+asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings);
+
 /// Declares a queue. If one of that name has other arguments, it is used as it is: then this
 /// returns the broker's text, which names the difference; otherwise "". Throws if there is none and
 /// the broker takes no further one.

@@ -72,6 +72,8 @@ asio::awaitable<void> producer::find_queue() {
         fail(advise(reply_code::not_found, {}, context_));
         co_return;
     }
+    const std::vector<binding> bindings = bindings_of(options_.shared);
+    co_await require_exchanges(client_, bindings);
     const std::string failed_queue = failed_queue_of(options_.queue);
     co_await create_failed_queue(client_, failed_queue);
     co_await create_work_queue(client_, options_.queue, options_.shared.type, failed_queue);

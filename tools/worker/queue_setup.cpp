@@ -38,6 +38,7 @@ asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue
     const table server = co_await on.server_properties();
     if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
         say.warning_once(warning);
+    const std::vector<binding> bindings = bindings_of(options.shared);
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
         auto flaw = co_await find_flaw(on, queue, options);
@@ -47,12 +48,12 @@ asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue
         co_return advice{fmt::format("queue '{}' does not exist", queue.name),
                          "leave out --must-exist to have it created", exit_code::configuration};
     } else {
+        co_await require_exchanges(on, bindings);
         co_await create_failed_queue(on, queue.failed);
         co_await create_work_queue(on, queue.name, options.shared.type, queue.failed);
         say.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
                              queue.failed));
     }
-    const std::vector<binding> bindings = bindings_of(options.shared);
     co_await bind_queue(on, queue.name, bindings);
     co_return std::nullopt;
 }
