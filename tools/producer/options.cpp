@@ -107,7 +107,7 @@ option_group message_options(producer_options& out, raw_options& raw) {
               "a queue that gets it, too (with --exchange: a further key); all readers see it"},
              {"--bcc", takes::texts("QUEUE", task.bcc), "the same, but no reader sees it"},
              {"--priority", takes::number(task.priority, {0, 255}),
-              "0 to 255; of use in queues with x-max-priority"},
+              "0 to 255; for quorum queues of RabbitMQ 4, and classic ones with x-max-priority"},
              {"--ttl", takes::time(task.ttl, parse_ttl),
               "the broker drops or dead-letters it when it has waited so long"},
              {"--delay", takes::time(out.delay),
