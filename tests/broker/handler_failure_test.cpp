@@ -150,6 +150,57 @@ TEST_SUITE("handler") {
         take(from.drain(use_future));
     }
 
+    TEST_CASE("after an outage of all handlers, a success brings the deferred messages back") {
+        constexpr int count = 100; // the last one is deferred for 199 pauses
+        mailbox failed_again;
+        mailbox handled;
+        std::atomic<bool> is_down = true;
+        serving with;
+        with.fill(count);
+        std::set<std::string> deferred;
+        const delivery_function handler = [&](const delivery& task) {
+            if (!is_down)
+                return handled.put(task.body());
+            if (task.redelivered() && deferred.emplace(task.body()).second)
+                failed_again.put("");
+            throw std::runtime_error{"the database is down"};
+        };
+        const auto from = with.consume(with.queue);
+        from.run(handler, {.concurrency = count, .requeue_pause = 200ms}, use_future);
+        for (int i = 0; i < count; ++i)
+            failed_again.next();
+        is_down = false;
+        const auto recovered = detail::now();
+        std::set<std::string> bodies;
+        while (bodies.size() < count && detail::now() < recovered + 15s)
+            bodies.insert(handled.next());
+        CHECK(bodies.size() == count);
+        take(from.drain(use_future));
+    }
+
+    TEST_CASE("messages that always fail are not retried for each success") {
+        constexpr int count = 300;
+        run_options options{.requeue_pause = 10ms};
+        mailbox handled;
+        serving with;
+        with.fill(count);
+        std::atomic<int> failures = 0;
+        const delivery_function handler = [&](const delivery& task) {
+            if (task.body().size() > 1)
+                return handled.put("");
+            ++failures;
+            throw std::runtime_error{"cannot parse"};
+        };
+        const auto from = with.consume(with.queue);
+        const auto started = detail::now();
+        from.run(handler, options, use_future);
+        for (int i = 10; i < count; ++i)
+            handled.next();
+        // Each of the ten fails twice in about 19 pauses; one pause each would be 10 in 10 ms.
+        CHECK(failures <= 50 + (detail::now() - started) / 4ms);
+        take(from.drain(use_future));
+    }
+
     TEST_CASE("without deferral a failing message keeps its place") {
         mailbox seen;
         serving with;

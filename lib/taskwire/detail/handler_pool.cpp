@@ -84,6 +84,8 @@ asio::awaitable<void> handler_pool::loop(place& mine) {
             continue;
         }
         mine.has_failed = false;
+        if (has_started)
+            on_success(task);
         if (!has_started)
             give_back(task);
         else if (!handler_.replies())

@@ -49,7 +49,10 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     struct deferred {
         delivery_id id;
         time_point due;
+        time_point earliest; ///< a success can bring `due` forward to this
         bool uses_prefetch = false;
+        bool failed_early_retry = false; ///< so an outage is an unlikely cause
+        bool is_brought_forward = false;
     };
 
     /// No broker is expected to refuse a reply of this size. Units: bytes.
@@ -77,7 +80,9 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     asio::awaitable<void> on_thrown(place& mine, const delivery& task, std::string why);
     asio::awaitable<bool> is_from_stream(place& mine, const delivery& task);
     asio::awaitable<void> pause(place& mine, const delivery& task);
-    void defer(const delivery& task);
+    void defer(const delivery& task, bool was_early_retry);
+    bool count_early_retry(const delivery& task);
+    void on_success(const delivery& task);
     void requeue_deferred(time_point due_by);
     void arm_deferred_timer();
     bool settles_before_reply(const delivery& task) const;
@@ -103,6 +108,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
 
     std::vector<deferred> deferred_;
     asio::steady_timer deferred_timer_;
+    std::size_t early_retries_ = 0; ///< requeued before their time, and not handled again yet
     std::size_t accepted_reply_size_ = safe_reply_size; ///< a larger reply takes a side channel
     bool suspects_replies_ = false;                     ///< one may have closed the last channel
 };

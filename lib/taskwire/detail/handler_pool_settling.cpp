@@ -71,12 +71,13 @@ void handler_pool::give_back(const delivery& task) {
 asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task, std::string why) {
     warn("a handler has failed: " + why);
     const bool failed_before = std::exchange(mine.has_failed, true);
+    const bool was_early_retry = count_early_retry(task);
     const bool requeue = options_.on_throw == on_throw::requeue && !consumer().options().no_ack;
     if (requeue && task.redelivered() && deferred_.size() < options_.deferred_count_max &&
         !consumer().has_ended() && !is_draining_ && !consumer().is_stale(task)) {
-        defer(task);
+        defer(task, was_early_retry);
         // If every message fails, the pause keeps us from deferring the queue at full speed.
-        if (failed_before && deferred_.size() > 1)
+        if (failed_before && !was_early_retry && deferred_.size() > 1)
             co_await pause(mine, task);
         co_return;
     }
@@ -121,12 +122,17 @@ asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
 /// The broker requeues a message at the head of its queue, so others get through only while we
 /// hold it. Each further deferred delivery can cost a pause; waiting for twice that leaves half of
 /// the time to the others.
-void handler_pool::defer(const delivery& task) {
+void handler_pool::defer(const delivery& task, bool was_early_retry) {
     const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
     const auto unit = std::clamp(options_.requeue_pause, {}, deferral_max);
     const auto time = std::max(options_.requeue_pause, std::min(unit * pauses, deferral_max));
+    const auto earliest = deadline_after(options_.requeue_pause);
     const bool uses_prefetch = task.consumer_tag() == consumer().consumer_tag();
-    deferred_.push_back({task.id(), deadline_after(time), uses_prefetch});
+    deferred_.push_back({.id = task.id(),
+                         .due = time > options_.requeue_pause ? deadline_after(time) : earliest,
+                         .earliest = earliest,
+                         .uses_prefetch = uses_prefetch,
+                         .failed_early_retry = was_early_retry});
     arm_deferred_timer();
 
     const auto used = std::ranges::count(deferred_, true, &deferred::uses_prefetch);
@@ -140,11 +146,42 @@ void handler_pool::defer(const delivery& task) {
     consumer().renew_prefetch();
 }
 
+/// Messages have no identity, so the next redeliveries are taken for the early retries.
+bool handler_pool::count_early_retry(const delivery& task) {
+    if (early_retries_ == 0 || !task.redelivered())
+        return false;
+    --early_retries_;
+    return true;
+}
+
+/// A success suggests that an outage is over, so each deferred delivery gets one early retry. Those
+/// that have failed it get another only when a redelivery succeeds, two for each: that spreads
+/// quickly if they succeed too, and stops if they do not.
+void handler_pool::on_success(const delivery& task) {
+    count_early_retry(task);
+    int further_retries = task.redelivered() ? 2 : 0;
+    bool has_changed = false;
+    for (auto& each : deferred_) {
+        if (each.due <= each.earliest || (each.failed_early_retry && further_retries == 0))
+            continue;
+        further_retries -= each.failed_early_retry ? 1 : 0;
+        each.due = each.earliest;
+        each.is_brought_forward = has_changed = true;
+    }
+    if (has_changed)
+        arm_deferred_timer();
+}
+
 /// Also forgets those that the broker has taken back.
 void handler_pool::requeue_deferred(time_point due_by) {
-    for (const auto& each : deferred_)
-        if (each.due <= due_by)
-            consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
+    for (const auto& each : deferred_) {
+        if (each.due > due_by)
+            continue;
+        consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
+        // The limit is for those that go to other consumers.
+        if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
+            ++early_retries_;
+    }
     std::erase_if(deferred_, [this](const deferred& each) { return consumer().is_stale(each.id); });
     arm_deferred_timer();
 }
