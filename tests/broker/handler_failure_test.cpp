@@ -181,6 +181,10 @@ TEST_SUITE("handler") {
     TEST_CASE("messages that always fail are not retried for each success") {
         constexpr int count = 300;
         run_options options{.requeue_pause = 10ms};
+        SUBCASE("with a pause") {}
+        SUBCASE("without one") {
+            options.requeue_pause = 0ms;
+        }
         mailbox handled;
         serving with;
         with.fill(count);

@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t error_text_max = 1'024;
 /// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
 constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
+/// A shorter deferral would be over before the broker has sent the next message.
+constexpr std::chrono::milliseconds deferral_min{10};
 
 response error_response(std::string_view why) {
     response result;
@@ -124,12 +126,13 @@ asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
 /// the time to the others.
 void handler_pool::defer(const delivery& task, bool was_early_retry) {
     const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
-    const auto unit = std::clamp(options_.requeue_pause, {}, deferral_max);
-    const auto time = std::max(options_.requeue_pause, std::min(unit * pauses, deferral_max));
-    const auto earliest = deadline_after(options_.requeue_pause);
+    const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
+    const auto shortest = std::max(options_.requeue_pause, deferral_min);
+    const auto time = std::min(unit * pauses, deferral_max);
+    const auto earliest = deadline_after(shortest);
     const bool uses_prefetch = task.consumer_tag() == consumer().consumer_tag();
     deferred_.push_back({.id = task.id(),
-                         .due = time > options_.requeue_pause ? deadline_after(time) : earliest,
+                         .due = time > shortest ? deadline_after(time) : earliest,
                          .earliest = earliest,
                          .uses_prefetch = uses_prefetch,
                          .failed_early_retry = was_early_retry});
