@@ -303,8 +303,8 @@ struct client::state : detail::blocking_state {
         waiting.until(deadline, /*is_stoppable=*/false);
     }
 
-    /// Writes the acknowledgements and messages that linger. The client stays open: closing it
-    /// would throw in the program's other threads.
+    /// Writes the acknowledgements and messages that linger, and waits until the broker has read
+    /// them. The client stays open: closing it would throw in the program's other threads.
     void on_exit(time_point deadline) {
         is_exiting = true;
         if (context->loop.is_entered())

@@ -57,6 +57,28 @@ TEST_CASE("std::exit writes the messages that linger") {
     CHECK(status_of(child) == 0);
 }
 
+TEST_CASE("std::exit waits for a round trip behind the last acknowledgement") {
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port()), no_deputy};
+        const auto consumer = client.open_consumer("q");
+        consumer.ack(consumer.next().value());
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    const auto channel = far.open_channel();
+    far.expect<basic::qos>();
+    far.send(channel, basic::qos_ok{});
+    far.expect<basic::consume>();
+    far.send(channel, basic::consume_ok{"c"});
+    far.send_message(channel, basic::deliver{"c", 1, false, "", "q"}, {}, "task");
+    far.expect<basic::ack>();
+    far.expect<basic::cancel>();
+    far.send(channel, basic::cancel_ok{"amq.taskwire-round-trip"});
+    CHECK(status_of(child) == 0);
+}
+
 TEST_CASE("a global client with TLS reconnects during exit") {
     server listener;
     const auto child = start_child([&] {

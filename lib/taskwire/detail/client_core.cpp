@@ -381,7 +381,7 @@ void client_core::wait_closed(operation_id operation, close_callback done) {
 void client_core::wait_written(close_callback done) {
     if (!session_)
         return done({});
-    session_->wait_written(std::move(done));
+    session_->wait_processed(std::move(done));
 }
 
 void client_core::cancel(operation_id operation) {

@@ -330,6 +330,36 @@ void session::wait_written(close_callback done) {
     flush();
 }
 
+/// A socket that is closed with unread input resets the connection, and the broker then drops what
+/// it has not read. Cancelling an unknown consumer is a round trip that changes nothing and needs
+/// no permission.
+/// *Source*: RabbitMQ, rabbit_channel.erl, basic.cancel.
+void session::wait_processed(close_callback done) {
+    struct countdown {
+        std::size_t left;
+        close_callback done;
+    };
+    const auto pending = std::make_shared<countdown>(countdown{1, std::move(done)});
+    const auto count = [pending](const failure&) {
+        if (--pending->left == 0)
+            pending->done({});
+    };
+    const spec::basic::cancel round_trip{.consumer_tag = "amq.taskwire-round-trip"};
+    for (const auto& channel : std::vector(channels_)) {
+        if (!channel)
+            continue;
+        ++pending->left;
+        channel->request(proto::encode_method(round_trip), 0,
+                         [channel, count](const failure& what, const proto::event::reply*) {
+                             if (what) // it is closing, which is a round trip too
+                                 channel->close(0, count);
+                             else
+                                 count({});
+                         });
+    }
+    wait_written(count);
+}
+
 void session::cancel(operation_id operation) {
     if (opened_.cancel(operation))
         return close(0, {}); // nobody waits for the connection any more
