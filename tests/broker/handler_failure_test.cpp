@@ -322,6 +322,20 @@ TEST_SUITE("handler") {
         CHECK_NOTHROW(take(std::move(running)));
     }
 
+    TEST_CASE("a loss during close is no error") {
+        lasting_queue tasks;
+        service worker{slow()};
+        const auto from = worker.consume(tasks.queue);
+        auto running = from.run(reply_as_asked, {}, use_future);
+        asio::post(worker.near.get_executor(), [&] {
+            // RabbitMQ closes the connection for a prefetch size.
+            from.request(spec::basic::qos{.prefetch_size = 1}, use_future);
+            from.close(use_future);
+        });
+        worker.seen.lost();
+        CHECK_NOTHROW(take(std::move(running)));
+    }
+
     TEST_CASE("a handler may wait for the drain, and its message is acknowledged") {
         asio::thread_pool threads{1};
         serving with;

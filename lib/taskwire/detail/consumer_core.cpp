@@ -96,6 +96,8 @@ void consumer_core::close(operation_id operation, close_callback done) {
         end({errc::channel_closed});
         return done({});
     }
+    if (const auto pool = pool_.lock())
+        pool->on_closing();
     leave_keeper(); // not to be started again
     let_input_go(); // what still comes is dropped
     // It ends with its channel, even if it has not begun there.

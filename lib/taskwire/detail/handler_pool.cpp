@@ -6,6 +6,7 @@
 #include <asio/co_spawn.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -128,6 +129,11 @@ void handler_pool::on_consumer_interrupted() {
     requeue_deferred(consumer().has_ended() ? never : now());
 }
 
+void handler_pool::on_closing() {
+    if (loops_left_ != 0 && !result_) // else the pool itself closes it
+        is_closed_by_user_ = true;
+}
+
 void handler_pool::warn(std::string_view what) const {
     log(consumer().queue(), log_level::warning, what, "queue " + consumer().queue_name());
 }
@@ -199,7 +205,10 @@ void handler_pool::on_loop_ended() {
 }
 
 void handler_pool::note_end(const failure& why) {
-    if (!result_ && !is_orderly(why, *consumer().channel()))
+    const auto& on = *consumer().channel();
+    const bool is_lost_while_closing =
+        is_closed_by_user_ && why.reason && why.reason == on.reason() && on.owner().has_ended();
+    if (!result_ && !is_orderly(why, on) && !is_lost_while_closing)
         result_ = why;
 }
 

@@ -32,6 +32,8 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     bool cancel(operation_id operation);
     /// The consumer has ended, or the broker has taken deliveries back.
     void on_consumer_interrupted();
+    /// The consumer's channel is about to be closed on this side.
+    void on_closing();
 
   private:
     struct place {
@@ -102,6 +104,7 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     std::size_t loops_left_ = 0;
     asio::steady_timer drain_timer_;
     bool is_draining_ = false;
+    bool is_closed_by_user_ = false;
     failure result_; ///< once set, no handler begins
     operation_id operation_ = 0;
     waiters<> drain_waiters_;
