@@ -114,7 +114,7 @@ const char* text_of(errc code) {
     case errc::call_timed_out:
         return "the call got no reply in time";
     case errc::call_failed:
-        return "the server's handler has failed";
+        return "the call failed on the server";
     case errc::drain_timed_out:
         return "handlers were not done within drain_timeout";
     case errc::dial_failed:

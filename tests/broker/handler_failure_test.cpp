@@ -79,7 +79,8 @@ TEST_SUITE("handler") {
         for (const auto* body : {"too large", "long content type"}) {
             const auto refusal = failure_of(ask(calls, with.queue, body));
             CHECK(refusal.code() == errc::call_failed);
-            CHECK(std::string{refusal.what()}.find("reply cannot be sent") != std::string::npos);
+            CHECK(std::string{refusal.what()}.starts_with(
+                "the call failed on the server: the reply cannot be sent"));
         }
         for (int i = 0; i < 2; ++i) // on a side channel, then on the consumer's
             CHECK(take(ask(calls, with.queue, "large")).body().size() == 1U << 20U);

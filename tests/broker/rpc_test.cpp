@@ -58,7 +58,7 @@ TEST_SUITE("rpc") {
         CHECK(reply.properties().content_type == "text/plain");
         CHECK((take(std::move(first)).body() == large + "!"));
         CHECK(text_of_failure(call_queue(calls, with.queue)) ==
-              "the server's handler has failed: nothing?to say");
+              "the call failed on the server: nothing?to say");
     }
 
     TEST_CASE("a call without a reply ends with a reason") {

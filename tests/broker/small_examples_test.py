@@ -88,7 +88,7 @@ class Programs(Case):
         self.assertEqual(self.output("futures"), "25 confirmed\n" * 4)
 
     def test_rpc(self):
-        self.assertRegex(self.output("rpc"), "^144\nthe server's handler has failed: stoi")
+        self.assertRegex(self.output("rpc"), "^144\nthe call failed on the server: stoi")
 
     def test_service(self):
         orders = [str(number) for number in range(20)]
