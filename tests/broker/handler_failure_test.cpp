@@ -79,7 +79,8 @@ TEST_SUITE("handler") {
         for (const auto* body : {"too large", "long content type"}) {
             const auto refusal = failure_of(ask(calls, with.queue, body));
             CHECK(refusal.code() == errc::call_failed);
-            CHECK(std::string{refusal.what()}.find("reply cannot be sent") != std::string::npos);
+            CHECK(std::string{refusal.what()}.starts_with(
+                "the call failed on the server: the reply cannot be sent"));
         }
         for (int i = 0; i < 2; ++i) // on a side channel, then on the consumer's
             CHECK(take(ask(calls, with.queue, "large")).body().size() == 1U << 20U);
@@ -147,6 +148,61 @@ TEST_SUITE("handler") {
         CHECK(next_few(3) == std::set<std::string>{"5", "6", "7"});
         is_repaired = true;
         CHECK(next_few(5) == std::set<std::string>{"0", "1", "2", "3", "4"});
+        take(from.drain(use_future));
+    }
+
+    TEST_CASE("after an outage of all handlers, a success brings the deferred messages back") {
+        constexpr int count = 100; // the last one is deferred for 199 pauses
+        mailbox failed_again;
+        mailbox handled;
+        std::atomic<bool> is_down = true;
+        serving with;
+        with.fill(count);
+        std::set<std::string> deferred;
+        const delivery_function handler = [&](const delivery& task) {
+            if (!is_down)
+                return handled.put(task.body());
+            if (task.redelivered() && deferred.emplace(task.body()).second)
+                failed_again.put("");
+            throw std::runtime_error{"the database is down"};
+        };
+        const auto from = with.consume(with.queue);
+        from.run(handler, {.concurrency = count, .requeue_pause = 200ms}, use_future);
+        for (int i = 0; i < count; ++i)
+            failed_again.next();
+        is_down = false;
+        const auto recovered = detail::now();
+        std::set<std::string> bodies;
+        while (bodies.size() < count && detail::now() < recovered + 15s)
+            bodies.insert(handled.next());
+        CHECK(bodies.size() == count);
+        take(from.drain(use_future));
+    }
+
+    TEST_CASE("messages that always fail are not retried for each success") {
+        constexpr int count = 300;
+        run_options options{.requeue_pause = 10ms};
+        SUBCASE("with a pause") {}
+        SUBCASE("without one") {
+            options.requeue_pause = 0ms;
+        }
+        mailbox handled;
+        serving with;
+        with.fill(count);
+        std::atomic<int> failures = 0;
+        const delivery_function handler = [&](const delivery& task) {
+            if (task.body().size() > 1)
+                return handled.put("");
+            ++failures;
+            throw std::runtime_error{"cannot parse"};
+        };
+        const auto from = with.consume(with.queue);
+        const auto started = detail::now();
+        from.run(handler, options, use_future);
+        for (int i = 10; i < count; ++i)
+            handled.next();
+        // Each of the ten fails twice in about 19 pauses; one pause each would be 10 in 10 ms.
+        CHECK(failures <= 50 + (detail::now() - started) / 4ms);
         take(from.drain(use_future));
     }
 
@@ -264,6 +320,20 @@ TEST_SUITE("handler") {
         auto running = from.run(reply_as_asked, {}, use_future);
         worker.lose();
         CHECK_NOTHROW(take(from.drain(use_future)));
+        CHECK_NOTHROW(take(std::move(running)));
+    }
+
+    TEST_CASE("a loss during close is no error") {
+        lasting_queue tasks;
+        service worker{slow()};
+        const auto from = worker.consume(tasks.queue);
+        auto running = from.run(reply_as_asked, {}, use_future);
+        asio::post(worker.near.get_executor(), [&] {
+            // RabbitMQ closes the connection for a prefetch size.
+            from.request(spec::basic::qos{.prefetch_size = 1}, use_future);
+            from.close(use_future);
+        });
+        worker.seen.lost();
         CHECK_NOTHROW(take(std::move(running)));
     }
 
