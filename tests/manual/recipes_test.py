@@ -144,7 +144,7 @@ class Recipes(unittest.TestCase):
     def test_the_commands_of_the_unit(self):
         unit = (SOURCE / "tools/packaging/taskwire-worker@.service").read_text()
         line = " && ".join(re.findall(r"^ExecStart\w*=(.*)", unit, re.M))
-        line = line.replace("%i", "mails").replace("%d", ".").replace("/etc/taskwire", ".")
+        line = line.replace("%i", "mails").replace("${CREDENTIALS_DIRECTORY}", ".").replace("/etc/taskwire", ".")
         self.shell('taskwire-producer --create mails hi; echo "$AMQP_URL" >url; echo "once = true" >mails.conf')
         del self.env["AMQP_URL"]
         self.assertEqual(self.shell(line + " || echo refused"), "refused\n")
