@@ -392,6 +392,16 @@ class Retrying(FailedCase):
         self.assertEqual(self.run_failed("retry", "all")[1], "200 retried\n")
         self.until_count(200, self.failed)
 
+    def test_a_task_whose_headers_fill_a_frame(self):
+        self.declare_failed()
+        ids = ["first", "large", "last"]
+        for name in ids:
+            self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(
+                message_id=name, delivery_mode=2, headers={"h": "x" * (131_010 if name == "large" else 1)}))
+        self.assertEqual(self.run_failed("ls")[1], f"3 of 3 tasks in {self.failed}\n")
+        self.assertEqual(self.run_failed("retry", "all")[1], "3 retried\n")
+        self.assertEqual([self.take()[1].message_id for _ in ids], ids)
+
     def test_a_missing_queue_keeps_them(self):
         self.declare_failed()
         self.publish_failed(3)

@@ -296,12 +296,13 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
 }
 
 asio::awaitable<void> inspection::retry(read_task task) {
-    co_await copies_.ready();
     const auto kept = std::make_shared<read_task>(std::move(task));
     message_copy copy = copy_for_retry(kept->message, new_ids_.next(), copies_.login());
     marks_.mark_retried(copy.headers());
-    copies_.publish(options_.queue, copy, kept->message.body(),
-                    [this, kept](const publish_outcome& outcome) { on_retried(*kept, outcome); });
+    const auto on_outcome = [this, kept](const publish_outcome& outcome) {
+        on_retried(*kept, outcome);
+    };
+    co_await publish_copy(copies_, options_.queue, copy, kept->message.body(), on_outcome);
 }
 
 void inspection::on_retried(read_task& task, const publish_outcome& outcome) {

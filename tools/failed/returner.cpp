@@ -178,21 +178,19 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
     std::string problem;
     const auto first = std::ranges::find(is_copied_, false) - is_copied_.begin();
     for (auto i = static_cast<std::size_t>(first); i < end && problem.empty(); ++i) {
-        try {
-            co_await copies_.ready();
-        } catch (const error& fault) {
-            problem = fault.what();
-            break;
-        }
         const delivery& task = group[i].message;
         message_copy copy = copy_to_keep(task, copies_.login());
         marks_.mark_kept(copy.headers());
-        copies_.publish(
-            queue_, copy, task.body(), [this, &problem, i](const publish_outcome& outcome) {
-                is_copied_[i] = outcome.confirmed();
-                if (!outcome.confirmed())
-                    problem = fmt::format("{} ({})", to_string(outcome.what()), outcome.text());
-            });
+        const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
+            is_copied_[i] = outcome.confirmed();
+            if (!outcome.confirmed())
+                problem = fmt::format("{} ({})", to_string(outcome.what()), outcome.text());
+        };
+        try {
+            co_await publish_copy(copies_, queue_, copy, task.body(), on_outcome);
+        } catch (const error& fault) {
+            problem = fault.what();
+        }
     }
     co_await copies_.drain();
     if (!problem.empty() && is_counted_) {
