@@ -138,6 +138,16 @@ class Looking(FailedCase):
         self.publish_failed(1)
         self.assertNotIn("waiting", self.run_failed()[1])
 
+    def test_it_counts_the_waiting_tasks_of_high_priority(self):
+        if not (4, 0) <= self.version < (4, 3):
+            self.skipTest("only RabbitMQ 4.0 to 4.2 needs retry queues for high priorities")
+        self.declare_failed()
+        queue = self.high_rung(600_000)
+        self.channel.queue_declare(queue, durable=True, arguments=self.rung_arguments(600_000))
+        self.addCleanup(self.channel.queue_delete, queue)
+        self.channel.basic_publish("", queue, b"", pika.BasicProperties(priority=9))
+        self.assertIn(f"1 task of '{self.queue}' is still waiting for a retry", self.run_failed()[1])
+
     def test_a_task_that_is_fed_in_again_keeps_its_timestamp(self):
         self.declare_failed()
         self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(timestamp=1_700_000_000))

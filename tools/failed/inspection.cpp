@@ -181,8 +181,15 @@ asio::awaitable<void> inspection::read_all() {
 asio::awaitable<void> inspection::count_waiting() {
     const auto times = with_delay_rungs(options_.retries.times);
     try {
+        const table server = co_await client_.server_properties();
+        std::vector<std::string> queues;
         for (const std::chrono::milliseconds time : times) {
-            const auto ready = co_await count_ready(client_, rung_of(options_.queue, time));
+            queues.push_back(rung_of(options_.queue, time));
+            if (needs_high_priority_rungs(version_of(server)))
+                queues.push_back(rung_of(options_.queue, time, rung_priority::high));
+        }
+        for (const std::string& queue : queues) {
+            const auto ready = co_await count_ready(client_, queue);
             result_.waiting += ready.value_or(0);
         }
     } catch (const error& fault) {
