@@ -3,6 +3,7 @@
 
 Usage: worker_failed_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import contextlib
 import datetime
 import json
 import os
@@ -58,6 +59,17 @@ class FailedCase(WorkerCase):
                 process.stdin.write(f"{number:0{size}}\n")
         self.assertEqual(process.returncode, 0)
         self.until_count(count, self.failed)
+
+    def suspended_while_reading(self, count, *arguments):
+        """Starts a run on a queue of `count` tasks, and suspends it once it has taken some."""
+        process = subprocess.Popen(self.failed_command(*arguments), stdin=subprocess.DEVNULL,
+                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        self.addCleanup(self.end, process)
+        deadline = time.monotonic() + PATIENCE_S
+        while self.count(self.failed) == count:  # no pause, or the run might end meanwhile
+            self.assertLess(time.monotonic(), deadline, "it does not read")
+        process.send_signal(signal.SIGSTOP)
+        return process
 
 
 class Looking(FailedCase):
@@ -514,8 +526,41 @@ class Names(FailedCase):
         self.assertIn("'failed' must be the first word", err)
 
 
-class SlowDisk(OwnBrokerCase, FailedCase):
-    """RabbitMQ forgets acknowledgements that wait for its disk when their channel closes."""
+class BrokerUnderStrain(OwnBrokerCase, FailedCase):
+    """A memory alarm blocks publishers. And RabbitMQ forgets acknowledgements that wait for its disk
+    when their channel closes."""
+
+    @contextlib.contextmanager
+    def alarm(self):
+        resource = "{resource_limit, memory, node()}"
+        wait = "rabbit_alarm:get_alarms()"  # is answered after the change
+        self.node.call(f"rabbit_alarm:set_alarm({{{resource}, []}}), {wait}.")
+        try:
+            yield
+        finally:
+            self.node.call(f"rabbit_alarm:clear_alarm({resource}), {wait}.")
+
+    def test_an_alarm_is_reported_and_adds_no_task(self):
+        self.declare_failed()
+        self.publish_failed(200)
+        with self.alarm():
+            for arguments, status in ((["ls"], 0 if self.version >= (4, 3) else 75),
+                                      (["retry", "all"], 75), (["rm", "00000007-task"], 0)):
+                self.assertIn("has a memory or disk alarm", self.run_failed(*arguments, expect=status)[1])
+        self.assertEqual(len(self.listed("--limit", "0")), 199)
+        self.assertEqual((self.count(), self.count(self.failed)), (0, 199))
+
+    def test_an_alarm_during_a_run_is_reported_and_a_signal_ends_the_wait(self):
+        self.declare_failed()
+        self.fill_failed(3000, 16)
+        process = self.suspended_while_reading(3000, "ls")
+        with self.alarm():
+            process.send_signal(signal.SIGCONT)
+            self.hear(process, "some tasks may be duplicated")
+            process.send_signal(signal.SIGINT)
+            process.communicate(timeout=10)  # less than the confirm timeout
+        self.assertEqual(process.returncode, 130)
+        until(lambda: self.count(self.failed) >= 3000, "the tasks to be back")
 
     def slow_down(self):
         """Until the test's end the quorum queues write five times a second."""

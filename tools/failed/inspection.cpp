@@ -47,7 +47,8 @@ inspection::inspection(asio::io_context& io, failed_options& options, const conn
       say_(say),
       context_(make_advice_context(say.tool(), to, options.failed_queue)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      copies_(strand_, to),
+      probe_changed_(strand_),
+      copies_(strand_, with_alarm_reports(to)),
       names_(options.ids),
       signals_(strand_),
       now_s_(seconds_since_1970()) {
@@ -111,13 +112,16 @@ asio::awaitable<void> inspection::inspect() {
     const bool goes_on = co_await is_wanted();
     if (!goes_on)
         co_return;
-    signals_.start([this](int number) { on_signal(number); });
-    has_looked_ = true;
-    result_.present = reader_->count().value_or(0);
     returned_ =
         std::make_unique<returner>(client_, *reader_, copies_, marks_, say_, options_.failed_queue,
                                    safe_policy(options_.queue, context_.vhost));
     co_await returned_->prepare();
+    const bool may_read = co_await check_for_alarm();
+    if (!may_read)
+        co_return;
+    signals_.start([this](int number) { on_signal(number); });
+    has_looked_ = true;
+    result_.present = reader_->count().value_or(0);
     result_.has_company = reader_->has_company();
     co_await read_all();
     result_.held_elsewhere = reader_->held_elsewhere();
@@ -142,6 +146,67 @@ asio::awaitable<void> inspection::correct_names() {
         options_.queue = work;
         options_.failed_queue = typed;
     }
+}
+
+connect_options inspection::with_alarm_reports(connect_options to) {
+    to.on_blocked = [this](bool is_blocked, std::string_view reason) {
+        on_blocked(is_blocked, reason);
+    };
+    return to;
+}
+
+void inspection::on_blocked(bool is_blocked, std::string_view reason) {
+    alarm_reason_ = reason;
+    probe_changed_.now();
+    if (!has_looked_) // check_for_alarm() reports it
+        return;
+    say_.warning(describe_blocked(is_blocked, reason));
+    if (is_blocked)
+        say_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
+}
+
+/// The broker reports an alarm only to a connection that publishes, and stores what that has sent
+/// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
+asio::awaitable<bool> inspection::probe_for_alarm() {
+    try {
+        co_await copies_.ready();
+    } catch (const error&) {
+        co_return false; // the first copy reports it
+    }
+    const auto is_returned = std::make_shared<bool>(false);
+    is_probing_ = true;
+    copies_.publish("", message_copy({}, "", ""), "",
+                    [this, is_returned](const publish_outcome& outcome) {
+                        *is_returned = outcome.what() == publish_outcome::kind::returned;
+                        is_probing_ = false;
+                        probe_changed_.now();
+                    });
+    while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
+        co_await probe_changed_.wait();
+    const bool has_alarm = copies_.is_blocked();
+    if (has_alarm || !*is_returned)
+        co_await copies_.rest();
+    co_return has_alarm;
+}
+
+/// Returns false if an alarm rules the run out. `rm` always goes on: it may be what ends the alarm.
+asio::awaitable<bool> inspection::check_for_alarm() {
+    if (reader_->seems_empty())
+        co_return true;
+    const bool has_alarm = co_await probe_for_alarm();
+    if (!has_alarm)
+        co_return true;
+    const std::string alarm =
+        fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
+    if (options_.what == action::retry ||
+        (options_.what != action::remove && returned_->is_requeue_counted())) {
+        fail({fmt::format("{}, so no task of '{}' was read", alarm, options_.failed_queue),
+              "try again when the alarm has ended", exit_code::temporary});
+        co_return false;
+    }
+    say_.warning(fmt::format("{}; the tasks that stay are requeued, not copied", alarm));
+    returned_->requeue_only();
+    co_return true;
 }
 
 asio::awaitable<void> inspection::read_all() {
@@ -338,6 +403,8 @@ void inspection::on_signal(int number) {
     signals_.release();
     stop_selecting();
     reader_->stop();
+    if (copies_.is_blocked()) // no confirm would come
+        copies_.close();
 }
 
 void inspection::show_progress() {

@@ -9,6 +9,7 @@
 #include <failed/returner.hpp>
 #include <failed/run_marks.hpp>
 #include <io/end_signals.hpp>
+#include <io/wake_up.hpp>
 
 #include <taskwire/client.hpp>
 
@@ -16,6 +17,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace taskwire::tools::failed {
@@ -35,6 +38,10 @@ class inspection {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
+    connect_options with_alarm_reports(connect_options to);
+    void on_blocked(bool is_blocked, std::string_view reason);
+    asio::awaitable<bool> probe_for_alarm();
+    asio::awaitable<bool> check_for_alarm();
     asio::awaitable<void> read_all();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<bool> is_wanted();
@@ -58,6 +65,9 @@ class inspection {
     client_options how_;
     client client_;
     std::unique_ptr<queue_reader> reader_;
+    wake_up probe_changed_;
+    bool is_probing_ = false;
+    std::string alarm_reason_; // as the broker gives it
     carrier copies_;
     run_marks marks_;
     std::unique_ptr<returner> returned_;

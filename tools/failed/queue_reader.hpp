@@ -46,7 +46,9 @@ class queue_reader {
     asio::awaitable<bool> open();
     /// The messages that were ready then; nothing if the broker does not tell.
     std::optional<std::uint32_t> count() const { return count_; }
-    /// How many of these others hold. Valid when next() has returned nothing.
+    /// True if the broker counted no message and no consumer then.
+    bool seems_empty() const { return may_ask_ && !count_; }
+    /// How many of those counted others hold. Valid when next() has returned nothing.
     std::uint64_t held_elsewhere() const { return held_elsewhere_; }
     /// True if somebody else consumed from the queue at the start.
     bool has_company() const { return has_company_; }

@@ -32,6 +32,10 @@ class returner {
 
     /// Call it when the reader is open.
     asio::awaitable<void> prepare();
+    /// True if the broker counts a requeue as a failed delivery.
+    bool is_requeue_counted() const { return is_counted_; }
+    /// From now on it publishes no copies.
+    void requeue_only() { can_replace_ = false; }
 
     /// For a task that this run reads for the first time.
     void add(read_task task);
