@@ -465,6 +465,22 @@ class Retrying(FailedCase):
         out, _ = self.work("--exit-when-empty", self.queue)
         self.assertEqual({int(line) for line in out.split()}, set(range(count)))
 
+    def test_an_interrupted_run_gives_no_false_answer(self):
+        self.declare_failed()
+        self.fill_failed(3000, 16)
+        for arguments, summary in ((["show", "no-such-id"], r"stay in '.*'"),
+                                   (["ls", "--error", "x"], r"0 listed, \d+ not checked"),
+                                   (["retry", "all"], r"\d+ retried, \d+ not checked")):
+            self.until_count(3000, self.failed)
+            process = self.suspended_while_reading(3000, *arguments)
+            process.send_signal(signal.SIGINT)
+            process.send_signal(signal.SIGCONT)
+            _, err = self.finish(process, 130)
+            self.assertRegex(err, rf"(?s)^taskwire-worker: interrupted; .*{summary}\n$")
+        retried, _, left, *_ = err.splitlines()[-1].split()
+        self.until_count(int(left), self.failed)
+        self.assertEqual((self.count(), int(retried) + int(left)), (int(retried), 3000))
+
     def test_a_signal_gives_all_back(self):
         self.declare_failed()
         self.fill_failed(3000, 16)

@@ -87,7 +87,8 @@ asio::awaitable<void> inspection::work() {
             returned_->warn_of_hidden_tasks();
     }
     if (has_looked_) {
-        result_.missing = names_.missing();
+        if (!result_.is_cut_short())
+            result_.missing = names_.missing();
         result_.ambiguous = names_.ambiguous();
         if (!result_.ambiguous.empty())
             result_.shown.clear();
@@ -233,6 +234,7 @@ asio::awaitable<void> inspection::read_all() {
     }
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
+        result_.checked -= is_selecting_ ? 0 : 1; // it is unknown whether this one was meant
         if (is_selecting_ && names_.is_meant(about.id))
             co_await treat(std::move(each), std::move(about));
         else
@@ -313,6 +315,7 @@ asio::awaitable<void> inspection::consider(read_task& task) {
         reader_->note_arrival(); // it has overtaken tasks that were there at the start
     auto fit = id_finder::match::none;
     if (is_selecting_) {
+        ++result_.checked;
         const std::string origin = source_queue_of(task.message);
         if (!origin.empty() && origin != options_.queue)
             ++result_.skipped[origin];

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <csignal>
 
 namespace taskwire::tools::failed {
@@ -15,6 +16,8 @@ constexpr std::size_t named_queue_count_max = 5;
 
 std::string count_listed(const inspection_result& result, const failed_options& options) {
     const std::size_t count = result.listed.size();
+    if (result.ended_by != 0)
+        return fmt::format("{} listed", count);
     if (count == 0 && options.which.is_everything() && result.skipped.empty() &&
         !result.is_partial())
         return fmt::format("no tasks in {}", options.failed_queue);
@@ -32,7 +35,7 @@ std::string count_tasks(std::uint64_t count) {
 } // namespace
 
 bool inspection_result::has_found_none() const {
-    if (problem || ended_by != 0)
+    if (is_cut_short())
         return false;
     return matched == 0 || !missing.empty();
 }
@@ -81,6 +84,9 @@ std::string render_summary(const inspection_result& result, const failed_options
             line += fmt::format(", {} {}", count, what);
     };
     add(result.not_done, "left");
+    if (result.ended_by != 0)
+        add(result.present - std::min(result.present, result.checked + result.held_elsewhere),
+            "not checked");
     add(result.missing.size(), "not found");
     add(result.ambiguous.size(), "ambiguous");
     add(result.held_elsewhere, "held by another reader");

@@ -52,6 +52,10 @@ void explain(const inspection_result& result, const failed_options& options, rep
     }
     for (const std::string& each : render_hints(result, options))
         say.info(each);
+    if (result.ended_by != 0) {
+        say.warning(fmt::format("interrupted; the tasks that were not checked stay in '{}'",
+                                options.failed_queue));
+    }
     if (result.is_partial())
         say.warning("another reader is at this queue; what it holds was not seen; try again later");
 }
