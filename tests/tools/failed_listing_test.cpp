@@ -45,7 +45,7 @@ TEST_SUITE("failed listing") {
 
     TEST_CASE("a terminal's width cuts lines, but no character") {
         const std::deque<failed_task> tasks{{.id = "a", .error = "\xc3\xa4\xc3\xb6\xc3\xbc"}};
-        CHECK(table_of(tasks, 42).ends_with("  \xc3\xa4\xc3\xb6\n"));
+        CHECK(table_of(tasks, 36).ends_with("  \xc3\xa4\xc3\xb6\n"));
     }
 
     TEST_CASE("on a terminal the body leaves most of the room to the error") {
@@ -55,8 +55,30 @@ TEST_SUITE("failed listing") {
             return "bytes  " + std::string(body, 'b') + "  " + std::string(error, 'e') + "\n";
         };
         CHECK(table_of(tasks, 0).ends_with(line_end(32, 80)));
-        CHECK(table_of(tasks, 79).ends_with(line_end(15, 28)));
-        CHECK(table_of(tasks, 46).ends_with(line_end(8, 2)));
+        CHECK(table_of(tasks, 124).ends_with(line_end(28, 60)));
+        CHECK(table_of(tasks, 84).ends_with(line_end(8, 40)));
+        CHECK(table_of(tasks, 83).ends_with("bytes  " + std::string(49, 'e') + "\n"));
+    }
+
+    TEST_CASE("at 80 columns the reason of a failure is shown") {
+        failed_task task{.id = "01234567", .error = "exit status 3: the printer has no paper"};
+        task.failed_at_s = 1'700'000'000;
+        task.exit_status = 3;
+        task.body_start = "to: ann";
+        const std::string table = table_of({task}, 80);
+        CHECK(table.find("SIZE  ERROR\n") != std::string::npos);
+        CHECK(table.ends_with("bytes  the printer has no paper\n"));
+    }
+
+    TEST_CASE("a wide character takes two columns") {
+        const auto wide = [](std::size_t count) {
+            std::string text;
+            for (std::size_t i = 0; i < count; ++i)
+                text += "\xe6\xbc\xa2";
+            return text;
+        };
+        CHECK(table_of({{.id = "a", .error = wide(30), .body_start = wide(10)}}, 85)
+                  .ends_with("bytes  " + wide(4) + "   " + wide(20) + "\n"));
     }
 
     TEST_CASE("a reader that has gone gets no more") {

@@ -23,7 +23,9 @@ using json = nlohmann::ordered_json;
 
 constexpr std::size_t column_count = 7;
 constexpr std::size_t body_column = 5;
+constexpr std::size_t error_column = 6;
 constexpr std::size_t body_width_min = 8;
+constexpr std::size_t error_width_min = 40;
 constexpr std::size_t gap = 2; // between columns
 using row = std::array<std::string, column_count>;
 
@@ -40,16 +42,33 @@ row cells_of(const failed_task& task, std::size_t id_size) {
             printable(task.error)};
 }
 
-/// Cuts a line, but no character in two.
+/// fmt knows which characters take two columns of a terminal: it does not pad them to that width.
+std::size_t columns_of(std::string_view character) {
+    const bool is_wide =
+        character.size() > 1 && fmt::formatted_size("{:2}", character) == character.size();
+    return is_wide ? 2 : 1;
+}
+
+/// Cuts a line to a number of terminal columns, but no character in two.
 void cut(std::string& line, std::size_t width_max) {
     std::size_t width = 0;
-    for (std::size_t i = 0; i < line.size(); ++i) {
-        const bool begins = (static_cast<unsigned char>(line[i]) & 0xC0U) != 0x80U;
-        if (begins && ++width > width_max) {
+    for (std::size_t i = 0; i < line.size();) {
+        std::size_t end = i + 1;
+        while (end < line.size() && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U)
+            ++end;
+        width += columns_of(std::string_view(line).substr(i, end - i));
+        if (width > width_max)
             line.resize(i);
-            return;
-        }
+        i = end;
     }
+}
+
+/// The error comes first: it gets what it needs, up to two thirds of the room or error_width_min.
+/// Returns 0 if the rest is too narrow for a body.
+std::size_t body_width_in(std::size_t room, std::size_t body_width, std::size_t error_width) {
+    const std::size_t taken = gap + std::min(error_width, std::max(room * 2 / 3, error_width_min));
+    const std::size_t rest = room - std::min(taken, room);
+    return rest < std::min(body_width, body_width_min) ? 0 : std::min(body_width, rest);
 }
 
 std::string dump(const json& value) {
@@ -91,18 +110,27 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
     widen(headings);
     for (const failed_task& each : tasks)
         widen(cells_of(each, id_size));
-    if (width_max != 0) { // the error gets two thirds of what the first columns leave
+    std::size_t room = std::string::npos; // for the body and the error
+    if (width_max != 0) {
         const std::size_t used =
             std::accumulate(widths.begin(), widths.begin() + body_column, gap * body_column);
-        const std::size_t share = (width_max - std::min(used, width_max)) / 3;
-        widths[body_column] = std::min(widths[body_column], std::max(share, body_width_min));
+        room = width_max - std::min(used, width_max);
+        widths[body_column] = body_width_in(room, widths[body_column], widths[error_column]);
     }
     const auto write = [&](row cells) {
-        cut(cells[body_column], widths[body_column]);
         std::string line =
-            fmt::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  {:<{}}  {}", cells[0], widths[0],
-                        cells[1], widths[1], cells[2], widths[2], cells[3], widths[3], cells[4],
-                        widths[4], cells[5], widths[5], cells[6]);
+            fmt::format("{:<{}}  {:<{}}  {:>{}}  {:>{}}  {:>{}}  ", cells[0], widths[0], cells[1],
+                        widths[1], cells[2], widths[2], cells[3], widths[3], cells[4], widths[4]);
+        std::string& error = cells[error_column];
+        if (widths[body_column] != 0) {
+            cut(cells[body_column], widths[body_column]);
+            line += fmt::format("{:<{}}  ", cells[body_column], widths[body_column]);
+        } else if (error.size() > room) { // the exit status has its own column
+            const std::string status = fmt::format("exit status {}: ", cells[3]);
+            if (error.starts_with(status))
+                error.erase(0, status.size());
+        }
+        line += error;
         line.erase(line.find_last_not_of(' ') + 1);
         if (width_max != 0)
             cut(line, width_max);
