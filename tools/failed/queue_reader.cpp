@@ -276,7 +276,27 @@ asio::awaitable<bool> queue_reader::close() {
     for (page& each : pages_)
         if (each.from)
             co_await close_page(each);
+    if (!has_company_ && !pages_.empty())
+        co_await await_no_consumer();
     co_return must_wait || !may_ask_;
+}
+
+/// A quorum queue counts our consumers until it has applied their acknowledgements. A run that
+/// follows at once would take them for another reader.
+asio::awaitable<void> queue_reader::await_no_consumer() {
+    asio::steady_timer pause(client_.get_executor());
+    const auto end = std::chrono::steady_clock::now() + return_time_max;
+    try {
+        while (may_ask_ && std::chrono::steady_clock::now() < end) {
+            const auto counts = co_await read_counts(client_, queue_);
+            if (!counts || counts->consumers == 0)
+                break;
+            pause.expires_after(return_pause_last);
+            co_await pause.async_wait(asio::use_awaitable);
+        }
+    } catch (const error&) { // the connection is lost, and our consumers with it
+        co_return;
+    }
 }
 
 /// False if it waits in vain: somebody takes them, or the broker does not tell.

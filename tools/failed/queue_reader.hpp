@@ -122,6 +122,7 @@ class queue_reader {
     asio::awaitable<std::optional<read_task>> take(std::chrono::milliseconds at_most);
     asio::awaitable<bool> is_queue_empty();
     asio::awaitable<bool> await_ready(std::uint32_t count);
+    asio::awaitable<void> await_no_consumer();
     client client_;
     std::string queue_;
     std::optional<std::uint32_t> count_;
