@@ -419,7 +419,7 @@ class Retrying(FailedCase):
         ids = ["first", "large", "last"]
         for name in ids:
             self.channel.basic_publish("", self.failed, b"", pika.BasicProperties(
-                message_id=name, delivery_mode=2, headers={"h": "x" * (131_010 if name == "large" else 1)}))
+                message_id=name, delivery_mode=2, headers={"h": "x" * (130_995 if name == "large" else 1)}))
         self.assertEqual(self.run_failed("ls")[1], f"3 of 3 tasks in {self.failed}\n")
         self.assertEqual(self.run_failed("retry", "all")[1], "3 retried\n")
         self.assertEqual([self.take()[1].message_id for _ in ids], ids)
