@@ -171,7 +171,7 @@ class Bindings(ScriptCase):
                 (["--create", "--bind", ":k"], 64, "EXCHANGE must not be empty"),
                 (["--bind", "amq.topic:k"], 64, "--bind needs --create")):
             self.assertIn(cause, self.produce(*arguments, self.queue, "task", expect=status))
-        self.assertEqual(self.count(), 0)
+        self.assertFalse(self.exists(self.queue))
 
     def test_topology_shows_them(self):
         out, _ = self.tool(worker_support.WORKER, "topology", self.queue, "--bind", "amq.topic:a.*",
