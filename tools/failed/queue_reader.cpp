@@ -112,8 +112,9 @@ void queue_reader::pin(const read_place& which) {
 asio::awaitable<bool> queue_reader::are_only_repeats_left() {
     if (pages_.empty() || !pages_.back().has_repeats)
         co_return false;
-    const auto ready = co_await count_now();
-    co_return ready.value_or(0) > 0 && *ready <= queued_copies_; // zero may be a busy leader
+    const auto counted = co_await count_now();
+    const std::uint32_t ready = counted.value_or(0);
+    co_return ready > 0 && ready <= queued_copies_; // zero may be a busy leader
 }
 
 /// What is on its way when the consumer ends is lost to us, and counts as a failed delivery. So the
