@@ -2,8 +2,9 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <filesystem>
-#include <iterator>
+#include <set>
 
 #include <asio/error.hpp>
 
@@ -17,8 +18,8 @@ using namespace taskwire::test;
 namespace {
 
 #if defined(__linux__)
-auto thread_count() {
-    return std::distance(std::filesystem::directory_iterator{"/proc/self/task"}, {});
+std::set<std::filesystem::path> threads() {
+    return {std::filesystem::directory_iterator{"/proc/self/task"}, {}};
 }
 #endif
 
@@ -199,12 +200,12 @@ TEST_SUITE("connect") {
     TEST_CASE("a numeric address takes no thread") {
         client_thread client;
         server listener;
-        const auto before = thread_count();
+        const auto before = threads();
         auto opening =
             connection::connect(client.executor(), options_for(listener.port()), use_future);
         listener.accept().open();
         const auto near = take(std::move(opening));
-        CHECK(thread_count() == before);
+        CHECK(std::ranges::includes(before, threads())); // one of an earlier test may have ended
     }
 #endif
 }
