@@ -1,8 +1,5 @@
 # Each target has one file. With TASKWIRE_BUILD_FUZZ (clang) they become fuzzers; in every test
 # build they replay the saved inputs and past crashes, without libFuzzer.
-if(TASKWIRE_BUILD_TESTS)
-    taskwire_label_tests()
-endif()
 find_package(Threads REQUIRED)
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
 add_library(taskwire_fuzz_support STATIC conversation.cpp entry.cpp server.cpp touch.cpp
@@ -23,7 +20,7 @@ foreach(name IN ITEMS table method frame_stream connection session uri http)
         set(target fuzz_${name})
     else()
         add_executable(replay_${name} ${sources} replay.cpp)
-        add_test(NAME fuzz-replay-${name} COMMAND replay_${name}
+        taskwire_add_test(fuzz-replay-${name} default COMMAND replay_${name}
             ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}.pack
             ${CMAKE_CURRENT_SOURCE_DIR}/regressions/${name})
         set(target replay_${name})
@@ -39,6 +36,6 @@ endif()
 # Real fuzzing: 15 s a target, ten minutes with `tests/run.sh --long`, in a build of its own. One
 # build is enough, so not again under each sanitizer. Skipped where there is no clang 19.
 if(TASKWIRE_BUILD_TESTS AND NOT TASKWIRE_SANITIZE)
-    add_test(NAME fuzz COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh all)
-    set_tests_properties(fuzz PROPERTIES PROCESSORS 2 TIMEOUT 2700 SKIP_RETURN_CODE 69)
+    taskwire_add_test(fuzz extra COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh all
+        PROPERTIES TIMEOUT 2700 SKIP_RETURN_CODE 69)
 endif()

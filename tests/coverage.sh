@@ -40,7 +40,7 @@ main() {
     '') ;;
     *) usage >&2 && return 64 ;;
     esac
-    "$root/tests/support/packages.sh" build tests
+    "$root/tests/support/packages.sh" build extra-tests
     mkdir -p "$build"
     quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Debug \
         "-DCMAKE_CXX_FLAGS_DEBUG=-O0 --coverage" -DTASKWIRE_BUILD_TESTS=ON \

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs, builds and tests everything, on a fresh machine or a used one.
+# Installs, builds and runs one tier of the tests, on a fresh machine or a used one.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -7,62 +7,133 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 
 usage() {
     cat <<'END'
-usage: tests/run.sh [--fast] [--asan|--tsan] [--long] [CTEST-OPTION...]
+usage: tests/run.sh [--fast|--all|--extra] [--asan|--tsan] [--long] [CTEST-OPTION...]
 
-Installs what is missing (Debian packages), builds with warnings as errors in build/tests and runs
-the whole suite. Tests that need a broker start a private RabbitMQ; one that runs already is left
-alone.
+Installs the Debian packages that are missing, builds with warnings as errors, and runs the tests.
+Tests that need a broker start a private RabbitMQ; one that is already running is left alone.
 
-  --fast   only what needs neither a broker nor patience: about a minute after a build
-  --asan   the same with the address and undefined-behaviour sanitizers, in build/asan
-  --tsan   the same with the thread sanitizer, in build/tsan
-  --long   longer fuzzing, simulation and fault runs (sets TASKWIRE_TEST_LONG=1)
+  --fast     unit tests and a short simulation, without a broker
+  (default)  also captured frames, the fuzz corpus, and the library and tools on one RabbitMQ
+  --all      also other RabbitMQ versions, clusters, chaos, packages, fuzzing, linters and
+             benchmark guards, on an optimised build
+  --extra    only what --all adds to the default
 
-Other options go to ctest: tests/run.sh -R proto
+  --asan     build with the address and undefined-behaviour sanitizers, in build/asan
+  --tsan     build with the thread sanitizer, in build/tsan
+  --long     longer fuzzing, simulation and fault runs, and every RabbitMQ version; implies --all
+             unless you name a tier
+
+Other options go to ctest: tests/run.sh --fast -R proto
 END
 }
 
-build=$root/build/tests
-flags=(-DCMAKE_BUILD_TYPE=RelWithDebInfo "-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG")
-runner=()
-selection=()
+tiers=() sanitizer='' ctest_options=()
 
-sanitize() { # sanitize FOLDER SANITIZERS
-    build=$root/build/$1
-    flags=(-DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=-O1 -g1" "-DTASKWIRE_SANITIZE=$2")
-}
-
-main() {
+parse_options() {
     while (($# > 0)); do
         case $1 in
-        --fast) selection=(-L fast) ;;
-        --asan) sanitize asan address,undefined ;;
-        --tsan)
-            sanitize tsan thread
-            # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
-            if setarch -R true 2>/dev/null; then runner=(setarch -R); fi
-            ;;
+        --fast) tiers=(fast) ;;
+        --all) tiers=(default extra) ;;
+        --extra) tiers=(extra) ;;
+        --asan | --tsan) sanitizer=${1#--} ;;
         --long) export TASKWIRE_TEST_LONG=1 ;;
-        -h | --help) usage && return ;;
-        *) break ;;
+        -h | --help) usage && exit ;;
+        *) ctest_options+=("$1") ;;
         esac
         shift
     done
+    if ((${#tiers[@]} == 0)); then
+        tiers=(default)
+        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || tiers+=(extra)
+    fi
+}
+
+install_packages() { # install_packages TIER
+    local sets=(build "$1-tests")
+    [[ $1 == fast ]] || sets+=(broker)
+    if [[ $1 == extra ]]; then
+        sets+=(packaging fuzz)
+        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || sets+=(platforms)
+    fi
     step packages
-    "$root/tests/support/packages.sh" build broker tests packaging fuzz
-    [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || "$root/tests/support/packages.sh" platforms
+    "$root/tests/support/packages.sh" "${sets[@]}"
     step_done "everything is installed"
+}
+
+folder_of() { # folder_of TIER
+    if [[ $sanitizer ]]; then
+        echo "build/$sanitizer"
+    elif [[ $1 == extra ]]; then
+        echo build/extra
+    else
+        echo build/tests
+    fi
+}
+
+build() { # build TIER
+    local folder extra=OFF type=Debug flags=-O0 linker=-fuse-ld=mold sanitize=''
+    # Sources that are compiled together read Asio's headers once, which saves most of the time; two
+    # of them must not use the same private name. A limit on their number keeps one edit cheap.
+    local batch=22
+    folder=$root/$(folder_of "$1")
+    [[ $1 != extra ]] || extra=ON
+    case $sanitizer:$1 in
+    asan:*) flags='-O1 -g1' sanitize=address,undefined ;;
+    tsan:*) flags='-O1 -g1' sanitize=thread ;;
+    # The extra tier measures and packages the programs, so it builds them like a release.
+    :extra) type=RelWithDebInfo flags='-O2 -g1 -DNDEBUG' linker='' batch=0 ;;
+    esac
     step build
-    mkdir -p "$build"
-    # As the quickstart builds the tools: a folder's sources, compiled together, read Asio's headers
-    # once, which saves most of the time. It fails if two of them use the same private name.
-    quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja "${flags[@]}" \
-        -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON \
-        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 -DTASKWIRE_UNITY_TESTS=ON
-    quietly "$build/build.log" cmake --build "$build"
-    step_done "${build#"$root"/}, no warnings"
-    "${runner[@]}" ctest --test-dir "$build" --output-on-failure --no-tests=error -j5 \
-        "${selection[@]}" "$@"
+    mkdir -p "$folder"
+    quietly "$folder/build.log" cmake -S "$root" -B "$folder" -G Ninja \
+        -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_FLAGS_"${type^^}"="$flags" \
+        -DCMAKE_EXE_LINKER_FLAGS="$linker" -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache)" \
+        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE="$batch" -DTASKWIRE_UNITY_TESTS=ON \
+        -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_EXTRA_TESTS="$extra" -DTASKWIRE_BUILD_CODEGEN=ON \
+        -DTASKWIRE_WERROR=ON -DTASKWIRE_SANITIZE="$sanitize"
+    quietly "$folder/build.log" cmake --build "$folder" --target "tests-$1"
+    step_done "$(folder_of "$1"), no warnings"
+}
+
+ctest_in() { # ctest_in TIER CTEST-OPTION...
+    local labels=$1 cores runner=()
+    [[ $1 != default ]] || labels='fast|default'
+    # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
+    cores=$(nproc)
+    ((cores <= 4)) || cores=4
+    # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
+    if [[ $sanitizer == tsan ]] && setarch -R true 2>/dev/null; then runner=(setarch -R); fi
+    "${runner[@]}" ctest --test-dir "$root/$(folder_of "$1")" -L "$labels" -j $((5 * cores)) \
+        "${@:2}" "${ctest_options[@]}"
+}
+
+# RabbitMQ 3.13 and 4.2 take turns, a day each.
+choose_broker() {
+    local versions=(3.13 4.2)
+    export TASKWIRE_TEST_BROKER=${TASKWIRE_TEST_BROKER:-${versions[EPOCHSECONDS / 86400 % 2]}}
+}
+
+main() {
+    local tier has_run=''
+    parse_options "$@"
+    choose_broker
+    for tier in "${tiers[@]}"; do
+        install_packages "$tier"
+        build "$tier"
+        # Options such as -R may select no test of this tier, but some of the next.
+        [[ $(ctest_in "$tier" -N) != *'Total Tests: 0' ]] || continue
+        ctest_in "$tier" --output-on-failure --no-tests=error
+        has_run=yes
+    done
+    if [[ ! $has_run ]]; then
+        echo "tests/run.sh: '${ctest_options[*]}' selects no test in: ${tiers[*]}" \
+            "(tests/run.sh --all -N lists all tests)" >&2
+        return 1
+    fi
+    if [[ ${tiers[*]} == default ]]; then
+        echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, packages," \
+            "fuzzing, linters and benchmark guards."
+    fi
 }
 
 main "$@"

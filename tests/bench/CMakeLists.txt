@@ -1,18 +1,15 @@
 # Benchmarks. ctest checks counts against their bounds, and that the rest runs; run.sh, macro.py and
 # peers.py measure.
-taskwire_label_tests()
 find_package(benchmark REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(LIBRABBITMQ REQUIRED IMPORTED_TARGET librabbitmq)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_executable(bench_codec codec_bench.cpp)
 target_link_libraries(bench_codec PRIVATE
     taskwire::proto taskwire_build benchmark::benchmark PkgConfig::LIBRABBITMQ)
 if(NOT TASKWIRE_SANITIZE) # callgrind counts the instructions
-    add_test(NAME bench-codec COMMAND Python3::Interpreter
-        ${CMAKE_CURRENT_SOURCE_DIR}/codec.py $<TARGET_FILE:bench_codec> --quick)
-    set_tests_properties(bench-codec PROPERTIES TIMEOUT 120)
+    taskwire_add_test(bench-codec extra
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/codec.py $<TARGET_FILE:bench_codec> --quick)
 endif()
 
 if(NOT TARGET taskwire_client)
@@ -28,17 +25,12 @@ foreach(program IN ITEMS sink floor client)
         OUTPUT_NAME taskwire-bench-${program})
 endforeach()
 target_link_libraries(taskwire_bench_client PRIVATE taskwire::client)
-# GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
-target_compile_options(taskwire_bench_client PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 # Checks costs that must not grow with the number of channels, consumers, messages and declarations.
 add_executable(scaling_test scaling.cpp scaling_test.cpp ../support/allocations.cpp)
 target_link_libraries(scaling_test PRIVATE taskwire_client taskwire_test_support)
 target_compile_definitions(scaling_test PRIVATE
     TASKWIRE_BENCH_SINK="$<TARGET_FILE:taskwire_bench_sink>")
-target_compile_options(scaling_test PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 add_dependencies(scaling_test taskwire_bench_sink)
 
 # The peer in C.
@@ -53,18 +45,19 @@ target_link_libraries(taskwire_bench_blocking PRIVATE taskwire::client taskwire_
 
 # The counts are valid only in an optimised build without sanitizers.
 if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
-    add_test(NAME bench-scaling COMMAND scaling_test)
-    set_tests_properties(bench-scaling PROPERTIES RUN_SERIAL TRUE TIMEOUT 300)
-    add_test(NAME bench-guard COMMAND Python3::Interpreter
-        ${CMAKE_CURRENT_SOURCE_DIR}/guard_test.py ${CMAKE_CURRENT_BINARY_DIR})
-    # Beside other load the sink answers late, and the client reads once in vain before it waits.
-    set_tests_properties(bench-guard PROPERTIES
-        RUN_SERIAL TRUE SKIP_RETURN_CODE 77 TIMEOUT 300)
+    taskwire_add_test(bench-scaling extra COMMAND scaling_test PROPERTIES RUN_SERIAL TRUE)
+    taskwire_add_test(bench-guard extra
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/guard_test.py ${CMAKE_CURRENT_BINARY_DIR}
+        PROGRAMS taskwire_bench_client taskwire_bench_sink
+        PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
     # It fails unless the sink has seen every message.
-    add_test(NAME bench-blocking COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py
-        ${CMAKE_CURRENT_BINARY_DIR} --threads 1,16 --in-flight 1,16 --rounds 1 --count 800)
+    taskwire_add_test(bench-blocking extra
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py ${CMAKE_CURRENT_BINARY_DIR}
+            --threads 1,16 --in-flight 1,16 --rounds 1 --count 800
+        PROGRAMS taskwire_bench_blocking taskwire_bench_rabbitmqc taskwire_bench_sink)
     # A few hundred messages show that it works, with the installed peers.
-    add_test(NAME bench-peers COMMAND Python3::Interpreter
-        ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR})
-    set_tests_properties(bench-peers PROPERTIES TIMEOUT 600)
+    taskwire_add_test(bench-peers extra
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR}
+        PROGRAMS taskwire_bench_client taskwire_bench_floor taskwire_bench_rabbitmqc
+            taskwire_bench_sink taskwire-producer taskwire-worker)
 endif()

@@ -1,5 +1,4 @@
 # Recorded sessions of real clients, compared with tshark's print of them.
-taskwire_label_tests()
 find_package(nlohmann_json REQUIRED)
 add_executable(test_captures
     capture.cpp
@@ -13,5 +12,4 @@ add_executable(test_captures
 target_link_libraries(test_captures PRIVATE taskwire_test_support nlohmann_json::nlohmann_json)
 target_compile_definitions(test_captures PRIVATE
     TASKWIRE_CAPTURES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/../data/captures")
-add_test(NAME captures COMMAND test_captures)
-set_tests_properties(captures PROPERTIES TIMEOUT 300)
+taskwire_add_test(captures default SECONDS 30 COMMAND test_captures)

@@ -1,5 +1,4 @@
 # Tests of the code generator, of the XML it reads and of what it writes.
-taskwire_label_tests()
 if(NOT TASKWIRE_BUILD_CODEGEN)
     return()
 endif()
@@ -27,18 +26,16 @@ target_include_directories(taskwire_codegen_test PRIVATE ${CMAKE_CURRENT_BINARY_
 target_link_libraries(taskwire_codegen_test PRIVATE
     taskwire_codegen_lib taskwire::proto taskwire_test_main)
 
-# One ctest entry per suite, so that a failure names the concern. A suite that is empty, because it
-# was renamed, is a failure too.
+# One ctest entry per suite, so that a failure names the concern.
 foreach(suite IN ITEMS debian differences emit facts generated merge names reader resolve rules)
-    add_test(NAME codegen-${suite} COMMAND taskwire_codegen_test --test-suite=${suite})
-    set_tests_properties(codegen-${suite} PROPERTIES FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+    taskwire_add_test(codegen-${suite} fast COMMAND taskwire_codegen_test --test-suite=${suite})
 endforeach()
 
 # The program itself: it accepts the committed files, and rejects others.
 set(spec_files ${TASKWIRE_PROTO_DIR}/spec/amqp0-9-1.xml ${TASKWIRE_PROTO_DIR}/spec/rabbitmq.xml)
-add_test(NAME codegen-check
+taskwire_add_test(codegen-check fast
     COMMAND taskwire-codegen --check ${TASKWIRE_PROTO_DIR}/taskwire ${spec_files})
-add_test(NAME codegen-check-differs
+taskwire_add_test(codegen-check-differs fast
     COMMAND taskwire-codegen --check ${TASKWIRE_PROTO_DIR}/taskwire
         ${TASKWIRE_PROTO_DIR}/spec/amqp0-9-1.xml)
 set_tests_properties(codegen-check-differs PROPERTIES PASS_REGULAR_EXPRESSION

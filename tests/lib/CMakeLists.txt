@@ -1,11 +1,8 @@
-taskwire_label_tests()
-set(CMAKE_UNITY_BUILD ${TASKWIRE_UNITY_TESTS})
-
 # The URI parser depends on std only, so its test builds it without the rest of the client.
 add_executable(uri_test uri_test.cpp ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
 target_include_directories(uri_test PRIVATE ${PROJECT_SOURCE_DIR}/lib)
 target_link_libraries(uri_test PRIVATE taskwire_test_main)
-add_test(NAME lib.uri COMMAND uri_test)
+taskwire_add_test(lib.uri fast COMMAND uri_test)
 
 if(NOT TARGET taskwire_client)
     return()
@@ -39,21 +36,12 @@ add_executable(client_test
     turn_test.cpp
 )
 target_link_libraries(client_test PRIVATE taskwire_test_main taskwire_scripted_server)
-# GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
-target_compile_options(client_test PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
-if(MINGW) # an object file has no room for the names of all
-    set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
-endif()
+# All together would take over a minute to compile, and overflow an object file of MinGW.
+set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
 
-# One ctest entry per suite; a suite that is empty, because it was renamed, is a failure too.
 foreach(suite IN ITEMS cancel channel client connect consumer login loss publisher refusal tls token
         turn)
-    add_test(NAME lib.${suite} COMMAND client_test --test-suite=${suite})
-    set_tests_properties(lib.${suite} PROPERTIES
-        FIXTURES_REQUIRED certificates
-        ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${CMAKE_BINARY_DIR}/certificates
-        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 120)
+    taskwire_add_test(lib.${suite} fast CERTIFICATES COMMAND client_test --test-suite=${suite})
 endforeach()
 
 if(TASKWIRE_LIBRARY_TESTS_ONLY)
@@ -69,12 +57,8 @@ add_executable(hostile_test
     ../support/allocations.cpp
 )
 target_link_libraries(hostile_test PRIVATE taskwire_test_support taskwire_scripted_server)
-target_compile_options(hostile_test PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 foreach(suite IN ITEMS handshake breach flood)
-    add_test(NAME lib.hostile-${suite} COMMAND hostile_test --test-suite=hostile-${suite})
-    set_tests_properties(lib.hostile-${suite} PROPERTIES
-        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 240)
+    taskwire_add_test(lib.hostile-${suite} extra COMMAND hostile_test --test-suite=hostile-${suite})
 endforeach()
 
 # The public functions in any order, while the broker ends channels and connections. Some seeds are
@@ -83,7 +67,5 @@ add_executable(any_order any_order/broker.cpp any_order/run.cpp any_order/user.c
     any_order/user_order.cpp ../simulation/main.cpp)
 target_link_libraries(any_order PRIVATE taskwire_scripted_server)
 target_include_directories(any_order PRIVATE ${PROJECT_SOURCE_DIR}/tests)
-target_compile_options(any_order PRIVATE
-    $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
-add_test(NAME lib.any-order-fixed COMMAND any_order --seeds 1 300)
-add_test(NAME lib.any-order-fresh COMMAND any_order --fresh 100)
+taskwire_add_test(lib.any-order-fixed extra COMMAND any_order --seeds 1 300)
+taskwire_add_test(lib.any-order-fresh extra COMMAND any_order --fresh 100)

@@ -1,5 +1,4 @@
 # The codec against other projects' codecs, without a broker: random values, both ways.
-taskwire_label_tests()
 add_library(taskwire_oracles STATIC canonical.cpp random_values.cpp)
 target_link_libraries(taskwire_oracles PUBLIC taskwire_test_support)
 
@@ -10,9 +9,9 @@ target_link_libraries(test_oracles_rabbitmq PRIVATE taskwire_oracles taskwire_cl
 target_compile_definitions(test_oracles_rabbitmq PRIVATE
     TASKWIRE_RABBITMQ_JUDGE="${CMAKE_CURRENT_SOURCE_DIR}/rabbitmq_judge.sh")
 foreach(suite IN ITEMS codec content quirks uri)
-    add_test(NAME oracles-rabbitmq-${suite} COMMAND test_oracles_rabbitmq --test-suite=${suite})
-    set_tests_properties(oracles-rabbitmq-${suite} PROPERTIES
-        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 1800)
+    taskwire_add_test(oracles-rabbitmq-${suite} extra
+        COMMAND test_oracles_rabbitmq --test-suite=${suite}
+        PROPERTIES TIMEOUT 1800)
 endforeach()
 
 find_package(PkgConfig REQUIRED)
@@ -21,8 +20,7 @@ add_executable(test_oracles_librabbitmq
     librabbitmq.cpp librabbitmq_test.cpp librabbitmq_quirks_test.cpp)
 target_link_libraries(test_oracles_librabbitmq PRIVATE taskwire_oracles PkgConfig::LIBRABBITMQ)
 foreach(suite IN ITEMS codec quirks)
-    add_test(NAME oracles-librabbitmq-${suite}
-        COMMAND test_oracles_librabbitmq --test-suite=${suite})
-    set_tests_properties(oracles-librabbitmq-${suite} PROPERTIES
-        FAIL_REGULAR_EXPRESSION "test cases: +0 " TIMEOUT 1800)
+    taskwire_add_test(oracles-librabbitmq-${suite} extra
+        COMMAND test_oracles_librabbitmq --test-suite=${suite}
+        PROPERTIES TIMEOUT 1800)
 endforeach()

@@ -1,9 +1,9 @@
 # Tests of taskwire::proto. A program holds the tests of a few sources, to keep compiling short.
-taskwire_label_tests()
 function(taskwire_proto_test name)
-    add_executable(test_proto_${name} ${ARGN})
+    cmake_parse_arguments(PARSE_ARGV 1 test EXHAUSTIVE "" "")
+    add_executable(test_proto_${name} ${test_UNPARSED_ARGUMENTS})
     target_link_libraries(test_proto_${name} PRIVATE taskwire_test_support)
-    add_test(NAME proto-${name} COMMAND test_proto_${name})
+    taskwire_add_unit_test(proto-${name} test_proto_${name} ${test_EXHAUSTIVE})
 endfunction()
 
 find_package(Threads REQUIRED)
@@ -13,8 +13,8 @@ taskwire_proto_test(wire wire_test.cpp properties_test.cpp frame_test.cpp error_
     printable_test.cpp)
 taskwire_proto_test(parts buffers_test.cpp channel_table_test.cpp deadlines_test.cpp ring_test.cpp
     ledger_test.cpp sasl_test.cpp unconfirmed_test.cpp whole_delivery_test.cpp)
-taskwire_proto_test(recovery recovery_test.cpp left_out_test.cpp refusal_test.cpp topology_test.cpp
-    topology_refusal_test.cpp stream_position_test.cpp subscription_test.cpp)
+taskwire_proto_test(recovery EXHAUSTIVE recovery_test.cpp left_out_test.cpp refusal_test.cpp
+    topology_test.cpp topology_refusal_test.cpp stream_position_test.cpp subscription_test.cpp)
 taskwire_proto_test(legality legality_test.cpp)
 taskwire_proto_test(handshake handshake_test.cpp tune_test.cpp heartbeat_test.cpp)
 target_compile_definitions(test_proto_handshake PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
@@ -29,6 +29,6 @@ taskwire_proto_test(allocation allocation_test.cpp ../support/allocations.cpp)
 
 # Sanitizers and Windows bring symbols of their own.
 if(NOT TASKWIRE_SANITIZE AND NOT WIN32)
-    add_test(NAME proto-boundary COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/boundary_test.sh
+    taskwire_add_test(proto-boundary fast COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/boundary_test.sh
         $<TARGET_FILE:taskwire_proto> ${CMAKE_NM})
 endif()

@@ -13,7 +13,7 @@ using spec::basic::deliver;
 /// Bodies in frames so large that they are received directly into the body's memory.
 namespace {
 
-constexpr deliver to_a{"a", 1, false, "", "q"};
+constexpr deliver bulk_delivery{"a", 1, false, "", "q"};
 constexpr std::size_t payload_max = 20'000;
 
 std::string pattern(std::size_t size) {
@@ -59,7 +59,7 @@ void feed(world& w, std::string_view bytes, std::size_t cut, arrived& into) {
 }
 
 std::string in_frames(const std::string& text) {
-    auto bytes = method(1, to_a) + header(1, text.size());
+    auto bytes = method(1, bulk_delivery) + header(1, text.size());
     for (std::size_t at = 0; at < text.size(); at += payload_max)
         bytes += body(1, text.substr(at, payload_max));
     return bytes;
@@ -84,7 +84,7 @@ TEST_CASE("a large body is the same however it is cut, and has no more memory th
 TEST_CASE("a frame is received where it stays once enough of it has come") {
     open_channel(32'768)
         .client([](world& w) {
-            const auto bytes = method(1, to_a) + header(1, std::size_t{100} << 20U) +
+            const auto bytes = method(1, bulk_delivery) + header(1, std::size_t{100} << 20U) +
                                body(1, pattern(payload_max));
             const auto end_of = [&](std::size_t payload) { return bytes.size() - 1 - payload; };
             arrived none;
@@ -137,7 +137,7 @@ TEST_CASE("what is left of a large frame passes through when the connection ends
         .client([](world& w) {
             // For a body whose memory doubles at one mebibyte, in the frame that waits for it.
             const auto bytes = in_frames(pattern(std::size_t{3} << 20U));
-            const auto at = method(1, to_a).size() + header(1, 0).size() +
+            const auto at = method(1, bulk_delivery).size() + header(1, 0).size() +
                             (std::size_t{1} << 20U) / payload_max * (payload_max + frame_overhead);
             arrived none;
             feed(w, std::string_view{bytes}.substr(0, at + 8000), 20'000, none);
@@ -157,8 +157,8 @@ TEST_CASE("a body that comes whole after an empty frame has no memory of its own
         .client([](world& w) {
             const auto text = pattern(payload_max);
             arrived whole;
-            feed(w, method(1, to_a) + header(1, text.size()) + body(1, "") + body(1, text), 65'536,
-                 whole);
+            feed(w, method(1, bulk_delivery) + header(1, text.size()) + body(1, "") + body(1, text),
+                 65'536, whole);
             CHECK(whole.body == text);
             CHECK_FALSE(whole.has_memory);
         })

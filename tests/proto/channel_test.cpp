@@ -11,7 +11,7 @@ using namespace taskwire::test;
 
 namespace {
 
-constexpr auto bye = "1 channel.close reply_code=200 reply_text=bye";
+constexpr auto channel_close = "1 channel.close reply_code=200 reply_text=bye";
 
 } // namespace
 
@@ -19,7 +19,7 @@ TEST_CASE("a channel is opened, closed, and its number used again in a new epoch
     open_channel()
         .check([](world& w) { CHECK(w.machine.is_open(one)); })
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .check([](world& w) { CHECK_FALSE(w.machine.is_open(one)); })
         .client([](world& w) { CHECK(w.open() == proto::channel_id{2, 2}); })
         .expect("2 channel.open") // number 1 is not free before close-ok
@@ -50,7 +50,7 @@ TEST_CASE("what a broker still writes for a channel that has closed is dropped")
     }
     SUBCASE("closed by us") {
         talk.client([](world& w) { w.close_channel(one); })
-            .expect(bye)
+            .expect(channel_close)
             .server(method(1, spec::channel::close_ok{}))
             .event("channel_closed 1.1 none");
     }
@@ -116,7 +116,7 @@ TEST_CASE("what waits on a channel fails when its owner closes it") {
             w.close_channel(one);
         })
         .expect("1 queue.declare queue=q")
-        .expect(bye)
+        .expect(channel_close)
         .event("failed 1.1 #2 the channel is closed")
         .event("failed 1.1 #3 the channel is closed")
         .server(method(1, spec::queue::declare_ok{"q", 0, 0})) // crossed our close: harmless
@@ -128,7 +128,7 @@ TEST_CASE("what waits on a channel fails when its owner closes it") {
 TEST_CASE("frames for a closing channel are discarded, content too") {
     open_channel()
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .server(message(1, spec::basic::deliver{"c", 1, false, "", "q"}, "hello"))
         .server(method(1, spec::basic::deliver{"c", 2, false, "", "q"}))
         .server(header(1, 5) + body(1, "hello"))
@@ -155,7 +155,7 @@ TEST_CASE("a message cut short by the close of its channel leaves nothing behind
 TEST_CASE("closes of a channel that cross: each is answered, close-ok ends it") {
     open_channel()
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .server(method(1, spec::channel::close{406, "late", 60, 80}))
         .expect("1 channel.close-ok")
         .client([](world& w) { CHECK(w.open() == proto::channel_id{2, 2}); })
@@ -170,7 +170,7 @@ TEST_CASE("closes of a channel that cross: each is answered, close-ok ends it") 
 TEST_CASE("a channel whose close is not answered is reported; its number stays in use") {
     open_channel()
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .pass(4999ms)
         .pass(1ms)
         .event("channel_closed 1.1 the broker did not answer the close in time 'the broker did not "
@@ -251,7 +251,7 @@ TEST_CASE("a channel that is closing for a reason of its own keeps it when the c
 TEST_CASE("a channel whose close was answered is not reported again when its deadline passes") {
     open_channel()
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .pass(2s)
         .server(method(1, spec::channel::close_ok{}))
         .event("channel_closed 1.1 none")
@@ -263,7 +263,7 @@ TEST_CASE("a channel whose close was answered is not reported again when its dea
 TEST_CASE("a channel that is late to close when the connection breaks ends once") {
     open_channel()
         .client([](world& w) { w.close_channel(one); })
-        .expect(bye)
+        .expect(channel_close)
         .client([](world& w) {
             w.now += 5s;
             w.machine.on_deadline(w.now);

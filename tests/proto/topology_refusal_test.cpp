@@ -32,7 +32,7 @@ const close_reason unknown_type{reply_code::command_invalid,
 const close_reason no_exchange{reply_code::not_found, "NOT_FOUND - no exchange 'late' in vhost '/'",
                                true, q::bind::id};
 
-struct diary {
+struct refusing_topology {
     topology record;
 
     template <class Method>
@@ -73,7 +73,7 @@ lines texts_of(const std::vector<topology::failure>& failures) {
 } // namespace
 
 TEST_CASE("what is refused for a while is put off with its bindings, and then tried again") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.queue = "mine", .exclusive = true});
     d.note(q::declare{.queue = "jobs", .durable = true});
     d.note(q::bind{"mine", "in", "1", {}});
@@ -99,7 +99,7 @@ TEST_CASE("what is refused for a while is put off with its bindings, and then tr
 }
 
 TEST_CASE("in the end what is still refused fails") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.queue = "jobs", .durable = true});
     d.note(q::bind{"jobs", "in", "1", {}});
     const refusals refused{{"queue.declare queue=jobs durable", node_down},
@@ -115,7 +115,7 @@ TEST_CASE("in the end what is still refused fails") {
 }
 
 TEST_CASE("a queue that is exclusive to somebody else is not waited for") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.queue = "jobs"});
     d.replay({{"queue.declare queue=jobs", locked}});
     CHECK(d.record.is_complete());
@@ -123,7 +123,7 @@ TEST_CASE("a queue that is exclusive to somebody else is not waited for") {
 }
 
 TEST_CASE("what was put off and is deleted meanwhile, or with a new connection, is not retried") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.queue = "mine", .exclusive = true});
     d.note(q::declare{.queue = "other", .exclusive = true});
     const refusals refused{{"queue.declare queue=mine exclusive", locked},
@@ -136,7 +136,7 @@ TEST_CASE("what was put off and is deleted meanwhile, or with a new connection, 
 }
 
 TEST_CASE("an entry that ends the connection is set aside, and told in each replay") {
-    diary d;
+    refusing_topology d;
     d.note(x::declare{.exchange = "any", .type = "x-random"});
     d.note(q::declare{.queue = "jobs"});
     d.record.begin_replay();
@@ -154,7 +154,7 @@ TEST_CASE("an entry that ends the connection is set aside, and told in each repl
 }
 
 TEST_CASE("a binding that ends the connection is set aside until it is bound anew") {
-    diary d;
+    refusing_topology d;
     d.note(q::bind{"jobs", "in", "1", {}});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());
@@ -165,7 +165,7 @@ TEST_CASE("a binding that ends the connection is set aside until it is bound ane
 }
 
 TEST_CASE("with a server-named queue that ends the connection its bindings are set aside") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.auto_delete = true});
     d.note(q::bind{"amq.gen-1", "in", "1", {}});
     d.record.begin_replay();
@@ -176,7 +176,7 @@ TEST_CASE("with a server-named queue that ends the connection its bindings are s
 }
 
 TEST_CASE("a binding waits for an exchange that another program declares") {
-    diary d;
+    refusing_topology d;
     std::string binding;
     SUBCASE("to a queue") {
         d.note(q::bind{"jobs", "late", "", {}});
@@ -203,7 +203,7 @@ TEST_CASE("a binding waits for an exchange that another program declares") {
 }
 
 TEST_CASE("a binding does not wait for an exchange of our own that was refused, nor for a queue") {
-    diary d;
+    refusing_topology d;
     d.note(x::declare{.exchange = "late", .type = "fanout"});
     d.note(q::bind{"jobs", "late", "", {}});
     d.note(q::bind{"gone", "in", "", {}});
@@ -219,7 +219,7 @@ TEST_CASE("a binding does not wait for an exchange of our own that was refused, 
 }
 
 TEST_CASE("a binding whose exchange is put off waits with it") {
-    diary d;
+    refusing_topology d;
     d.note(x::declare{.exchange = "late", .type = "fanout"});
     d.note(q::bind{"jobs", "late", "", {}});
     const close_reason silence{errc::request_timed_out, "no reply", false, x::declare::id};
@@ -231,7 +231,7 @@ TEST_CASE("a binding whose exchange is put off waits with it") {
 }
 
 TEST_CASE("an entry whose queue is only away is not set aside when the connection ends with it") {
-    diary d;
+    refusing_topology d;
     d.note(q::declare{.queue = "jobs"});
     d.record.begin_replay();
     REQUIRE(d.record.next_step());

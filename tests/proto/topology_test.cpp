@@ -237,7 +237,8 @@ TEST_CASE("a binding to an auto-delete exchange does not keep it") {
     CHECK(d.record.size() == 1); // it had no binding from it
 }
 
-TEST_CASE("a chain of auto-delete exchanges of any length falls without recursion") {
+TEST_CASE("a chain of auto-delete exchanges of any length falls without recursion" *
+          doctest::test_suite("exhaustive")) {
     diary d;
     constexpr int length = 100'000;
     for (int i = 0; i < length; ++i) {
@@ -390,7 +391,7 @@ TEST_CASE("what changes during a replay is neither sent twice nor waited for") {
     CHECK(d.record.replay().restored == 1);
 }
 
-TEST_CASE("a hundred thousand entries stay cheap") {
+TEST_CASE("a hundred thousand entries stay cheap" * doctest::test_suite("exhaustive")) {
     diary d;
     constexpr int count = 100'000;
     const auto began = std::chrono::steady_clock::now();

@@ -1,6 +1,5 @@
 # Real machines against a model broker in virtual time. Some seeds are fixed, so that every machine
 # judges a change by the same ones; others are fresh, so that all runs together cover more.
-taskwire_label_tests()
 
 # Assertions are on here in every build type. The program compiles the machines' sources, too, so
 # that no inline function exists in two forms.
@@ -15,9 +14,10 @@ target_compile_definitions(simulate PRIVATE
 target_include_directories(simulate PRIVATE ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/tests)
 target_link_libraries(simulate PRIVATE taskwire_build)
 
-add_test(NAME simulation-fixed COMMAND simulate --seeds 1 10000)
-add_test(NAME simulation-fresh COMMAND simulate --fresh 2000)
-add_test(NAME simulation-regressions COMMAND simulate --regressions)
+taskwire_add_test(simulation-short fast COMMAND simulate --seeds 1 300)
+taskwire_add_test(simulation-regressions fast COMMAND simulate --regressions)
+taskwire_add_test(simulation-fixed extra COMMAND simulate --seeds 1 10000)
+taskwire_add_test(simulation-fresh extra COMMAND simulate --fresh 2000)
 
 if(TARGET taskwire_tools_desk)
     add_executable(simulate_tasks main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
@@ -26,7 +26,8 @@ if(TARGET taskwire_tools_desk)
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto)
     target_link_libraries(simulate_tasks PRIVATE taskwire_tools_desk)
-    add_test(NAME simulation-tasks-fixed COMMAND simulate_tasks --seeds 1 10000)
-    add_test(NAME simulation-tasks-fresh COMMAND simulate_tasks --fresh 10000)
-    add_test(NAME simulation-tasks-regressions COMMAND simulate_tasks --regressions)
+    taskwire_add_test(simulation-tasks-short fast COMMAND simulate_tasks --seeds 1 300)
+    taskwire_add_test(simulation-tasks-regressions fast COMMAND simulate_tasks --regressions)
+    taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks --seeds 1 10000)
+    taskwire_add_test(simulation-tasks-fresh extra COMMAND simulate_tasks --fresh 10000)
 endif()

@@ -14,7 +14,7 @@ using spec::reply_code;
 
 namespace {
 constexpr duration handshake_time_max = 10s;
-constexpr duration closing_time_max = 5s;
+constexpr duration close_ok_time_max = 5s;
 } // namespace
 
 session::session(broker& home, link& wire, unsigned number, time_point now)
@@ -216,7 +216,7 @@ void session::close_connection(time_point now, reply_code code, std::string_view
     write(0,
           c::close{static_cast<std::uint16_t>(code), words, blamed.class_id, blamed.method_number});
     place_ = place::closing;
-    give_up_at_ = now + closing_time_max;
+    give_up_at_ = now + close_ok_time_max;
     for (auto& each : channels_)
         release(each);
     home_.forget_session(*this);

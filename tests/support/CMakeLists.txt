@@ -1,5 +1,3 @@
-taskwire_label_tests()
-
 # taskwire_test_main: doctest's main, linked by every test program.
 find_package(doctest REQUIRED)
 add_library(taskwire_test_main STATIC test_main.cpp)
@@ -8,12 +6,9 @@ target_include_directories(taskwire_test_main PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}
 # Otherwise doctest declares std::ostream itself and printing a std::error_code does not compile.
 target_compile_definitions(taskwire_test_main PUBLIC DOCTEST_CONFIG_USE_STD_HEADERS)
 
-# The certificates that TLS tests need. Such a test says
-#   FIXTURES_REQUIRED certificates
-#   ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${CMAKE_BINARY_DIR}/certificates
-add_test(NAME certificates
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/certificates.sh ${CMAKE_BINARY_DIR}/certificates)
-set_tests_properties(certificates PROPERTIES FIXTURES_SETUP certificates TIMEOUT 60)
+taskwire_add_test(certificates fast
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/certificates.sh ${certificates_dir}
+    PROPERTIES FIXTURES_SETUP certificates)
 
 # taskwire_test_support: frames as a server sends them, text of frames and events, scripts.
 add_library(taskwire_test_support STATIC frames.cpp judge.cpp print.cpp script.cpp watch.cpp world.cpp)

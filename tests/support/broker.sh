@@ -25,7 +25,8 @@ environment:
                            the file when it is set
   TASKWIRE_BROKER_PLUGINS  plugins to enable, separated by commas; restart and resume enable others
                            when it is set
-  TASKWIRE_BROKER_ROOT     folder of rabbitmq_root.sh: start takes the RabbitMQ that is in there
+  TASKWIRE_BROKER_ROOT     folder of rabbitmq_root.sh or rabbitmq_conda.sh: start takes the
+                           RabbitMQ that is in there
   TASKWIRE_BROKER_TLS      folder of certificates.sh: start opens a port with TLS, too; it takes
                            client certificates and the login mechanism EXTERNAL
   TASKWIRE_BROKER_TIMEOUT  seconds to wait for boot and stop, default 240
@@ -102,17 +103,30 @@ node_env() {
     export RABBITMQ_PID_FILE=$dir/rabbitmq.pid
     # Port 0: rabbitmqctl listens on any free port instead of fighting for eleven fixed ones.
     export RABBITMQ_CTL_DIST_PORT_MIN=0 RABBITMQ_CTL_DIST_PORT_MAX=0
-    export RABBITMQ_CTL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1}"
+    # Without spinning schedulers a call of rabbitmqctl takes a quarter less CPU.
+    export RABBITMQ_CTL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
+        +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none"
     # Two schedulers keep the memory small.
     export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
         +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-}"
 }
 
-# A prefix for the server's programs: empty, or a command that runs them in a root of their own.
-# Private mounts show our folders there under the same names.
+is_conda() { [[ $root && -d $root/conda-meta ]]; }
+
+# Where the server's scripts are, seen from outside its root.
+scripts_folder() {
+    if is_conda; then echo "$root/lib/rabbitmq/sbin"; else echo "$root$bin"; fi
+}
+
+# A prefix for the server's programs: empty, or a command that runs them in a conda environment or
+# in a root of their own. Private mounts show our folders there under the same names.
 runner=()
 find_runner() {
     [[ $root ]] || return 0
+    if is_conda; then
+        bin=$(scripts_folder) runner=(env "PATH=$root/bin:$PATH")
+        return
+    fi
     mkdir -p "$root$dir" "$root$tls_dir"
     # shellcheck disable=SC2016 # it is expanded in there
     runner=(unshare -m bash -euc '
@@ -273,8 +287,8 @@ start() { # start [PEER]
         fail "$dir is not empty and no broker's"
     fi
     root=${TASKWIRE_BROKER_ROOT:+$(cd "$TASKWIRE_BROKER_ROOT" && pwd)}
-    [[ -x $root$bin/rabbitmq-server ]] ||
-        fail "no $root$bin/rabbitmq-server; install rabbitmq-server"
+    [[ -x $(scripts_folder)/rabbitmq-server ]] ||
+        fail "no $(scripts_folder)/rabbitmq-server; install rabbitmq-server"
     # Another program may take a port between our check and the node's bind: then try again.
     for attempt in 1 2 3 4 5; do
         peer=''

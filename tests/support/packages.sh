@@ -8,7 +8,8 @@ usage: packages.sh SET...
 
   build    compiler, CMake and the libraries of the client and its tools
   broker   RabbitMQ, for a private node; its system service is not started
-  tests    what the test suite needs besides
+  fast-tests, default-tests, extra-tests
+           what each tier of tests/run.sh needs besides; a tier includes those before it
   packaging what cpack needs for Debian packages
   arm64    the cross compiler
   platforms mingw-w64, Wine and Boost, for the long form of the tests
@@ -27,12 +28,17 @@ packages_of() {
             nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;
-    tests)
-        echo doctest-dev libpugixml-dev amqp-specs amqp-tools openssl python3-pika procps \
-            libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 clang-tidy-19 \
-            debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish lintian busybox-static \
-            python3-kubernetes python3-yaml git iproute2 prometheus
-        echo microsocks tinyproxy-bin socat
+    fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold ;;
+    default-tests)
+        packages_of fast-tests
+        echo amqp-tools python3-pika procps
+        ;;
+    extra-tests)
+        packages_of default-tests
+        echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
+            clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
+            lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
+            microsocks tinyproxy-bin socat
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;

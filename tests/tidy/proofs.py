@@ -10,7 +10,7 @@ GUARANTEES = "tests/GUARANTEES.md"
 PAGES = (GUARANTEES, "tests/FAULTS.md")
 CASE = re.compile(r'TEST_CASE\(\s*((?:"(?:\\.|[^"\\])*"\s*)+)')
 METHOD = re.compile(r"^    def (test_\w+)", re.MULTILINE)
-CTEST = re.compile(r"add_test\(NAME ([\w.-]+)\s")
+CTEST = re.compile(r"taskwire_add_test\(([\w.-]+)\s")
 
 
 def known_tests(root):

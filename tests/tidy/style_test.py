@@ -106,7 +106,7 @@ def unformatted(root):
         done = subprocess.run([FORMATTER, "--dry-run", "-Werror", *names], cwd=root, text=True,
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, check=False)
     except FileNotFoundError:
-        yield f"{FORMATTER} is missing: tests/support/packages.sh tests"
+        yield f"{FORMATTER} is missing: tests/support/packages.sh extra-tests"
         return
     places = re.findall(r"^(\S+:\d+):\d+: error:", done.stderr, re.MULTILINE)
     yield from (f"{place}: not formatted: {FORMATTER} -i" for place in places)

@@ -1,14 +1,13 @@
-taskwire_label_tests()
-set(CMAKE_UNITY_BUILD ${TASKWIRE_UNITY_TESTS})
 if(NOT TARGET taskwire_tools_cli)
     return() # the tools are not built
 endif()
 
 # The tests of one folder of tools/, linked only with it and the libraries it uses.
 function(taskwire_add_room_test folder)
-    add_executable(tools_${folder}_test ${ARGN})
+    cmake_parse_arguments(PARSE_ARGV 1 test EXHAUSTIVE "" "")
+    add_executable(tools_${folder}_test ${test_UNPARSED_ARGUMENTS})
     target_link_libraries(tools_${folder}_test PRIVATE taskwire_test_main taskwire_tools_${folder})
-    add_test(NAME tools.${folder} COMMAND tools_${folder}_test)
+    taskwire_add_unit_test(tools.${folder} tools_${folder}_test ${test_EXHAUSTIVE})
 endfunction()
 
 taskwire_add_room_test(units
@@ -19,7 +18,7 @@ taskwire_add_room_test(process
 taskwire_add_room_test(console
     duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
     redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
-taskwire_add_room_test(cli
+taskwire_add_room_test(cli EXHAUSTIVE
     arguments_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
 taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp message_id_test.cpp queue_plan_test.cpp
@@ -29,11 +28,11 @@ taskwire_add_room_test(desk
     delay_test.cpp desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
     lease_state_test.cpp recognition_test.cpp rota_test.cpp shift_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
-    add_test(NAME tools.desk-boundary COMMAND ../proto/boundary_test.sh
-        $<TARGET_FILE:taskwire_tools_desk> ${CMAKE_NM}
-        WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+    taskwire_add_test(tools.desk-boundary fast
+        COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_desk>
+            ${CMAKE_NM})
 endif()
-taskwire_add_room_test(producer
+taskwire_add_room_test(producer EXHAUSTIVE
     common_json_test.cpp delimiter_test.cpp json_task_test.cpp original_values_test.cpp
     kept_input_test.cpp postponement_test.cpp producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
@@ -48,96 +47,65 @@ taskwire_add_room_test(failed
     failed_listing_test.cpp failed_options_test.cpp failed_selection_test.cpp failed_task_test.cpp)
 taskwire_add_room_test(bench bench_options_test.cpp bench_parts_test.cpp)
 
-# taskwire-producer on real brokers.
-add_test(NAME tools.producer-broker
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/producer_broker_test.py
-        $<TARGET_FILE:taskwire-producer> ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
-set_tests_properties(tools.producer-broker PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600
-    ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker)
-
-add_test(NAME tools.producer-script
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/producer_script_test.py
-        $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>
-        ${PROJECT_SOURCE_DIR}/tests/support/broker.sh ${CMAKE_BINARY_DIR}/broker)
-set_tests_properties(tools.producer-script PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600)
-
-# Stops, hangs and kills a broker of its own.
-add_test(NAME tools.producer-faults
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/producer_faults_test.py
-        $<TARGET_FILE:taskwire-producer> ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
-set_tests_properties(tools.producer-faults PROPERTIES TIMEOUT 600)
-
-# taskwire-worker on real brokers.
-set(worker_programs $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>
-    ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
-foreach(part IN ITEMS broker commands delay ending failed faults health limits log output policies
-        retry rights service stop_matrix supply topology)
-    add_test(NAME tools.worker-${part}
-        COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_${part}_test.py
-            ${worker_programs} ${CMAKE_BINARY_DIR}/broker)
-    set_tests_properties(tools.worker-${part} PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600)
-endforeach()
-set_tests_properties(tools.worker-failed tools.worker-faults tools.worker-output PROPERTIES
-    ENVIRONMENT "TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE}")
-add_test(NAME tools.worker-outage
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_outage_test.py ${worker_programs}
-        $<TARGET_FILE:taskwire_fault_proxy>)
-set_tests_properties(tools.worker-outage PROPERTIES TIMEOUT 600)
-
-add_test(NAME tools.worker-cluster
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_cluster_test.py ${worker_programs})
-set_tests_properties(tools.worker-cluster PROPERTIES TIMEOUT 600)
-
-add_test(NAME tools.worker-lease
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_lease_test.py ${worker_programs})
-set_tests_properties(tools.worker-lease PROPERTIES TIMEOUT 1500)
-
-add_test(NAME tools.worker-silence
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_silence_test.py ${worker_programs})
-set_tests_properties(tools.worker-silence PROPERTIES TIMEOUT 600)
-
-add_test(NAME tools.worker-upgrade
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_upgrade_test.py
-        $<TARGET_FILE:taskwire-worker>)
-set_tests_properties(tools.worker-upgrade PROPERTIES TIMEOUT 600)
-
-add_test(NAME tools.worker-script
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/worker_script_test.py
-        $<TARGET_FILE:taskwire-worker>)
-set_tests_properties(tools.worker-script PROPERTIES TIMEOUT 600)
-
-add_test(NAME tools.tls
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py ${worker_programs} ${CMAKE_BINARY_DIR}/broker
-        ${CMAKE_BINARY_DIR}/certificates)
-set_tests_properties(tools.tls PROPERTIES FIXTURES_REQUIRED "broker;certificates"
-    RESOURCE_LOCK taskwire_client TIMEOUT 600)
-
-# taskwire-bench on a real broker.
-add_test(NAME tools.bench-broker
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench_broker_test.py
-        $<TARGET_FILE:taskwire-bench> ${PROJECT_SOURCE_DIR}/tests/support/broker.sh)
-set_tests_properties(tools.bench-broker PROPERTIES FIXTURES_REQUIRED broker TIMEOUT 600
-    ENVIRONMENT TASKWIRE_BROKER_DIR=${CMAKE_BINARY_DIR}/broker)
-
 # The command lines of all tools.
 add_executable(tools_options_test option_values_test.cpp)
 target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_tools_producer
     taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology taskwire_tools_bench)
-add_test(NAME tools.options COMMAND tools_options_test)
+taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
 # The help texts in the repository are those that the tools print.
 foreach(tool IN ITEMS producer worker bench)
-    add_test(NAME tools.help-${tool}
+    taskwire_add_test(tools.help-${tool} fast
         COMMAND sh -c "COLUMNS= \"$0\" --help | diff \"$1\" -" $<TARGET_FILE:taskwire-${tool}>
             ${PROJECT_SOURCE_DIR}/tools/${tool}/help.txt)
 endforeach()
 foreach(subcommand IN ITEMS failed topology)
-    add_test(NAME tools.help-${subcommand}
-        COMMAND sh -c "COLUMNS= \"$0\" ${subcommand} --help | diff \"$1\" -"
-            $<TARGET_FILE:taskwire-worker> ${PROJECT_SOURCE_DIR}/tools/${subcommand}/help.txt)
+    taskwire_add_test(tools.help-${subcommand} fast
+        COMMAND sh -c "COLUMNS= \"$0\" ${subcommand} --help | diff \"$1\" -" ${worker}
+            ${PROJECT_SOURCE_DIR}/tools/${subcommand}/help.txt)
 endforeach()
 
-add_test(NAME tools.hostile
-    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/hostile_test.py
-        $<TARGET_FILE:taskwire-producer> $<TARGET_FILE:taskwire-worker>)
-set_tests_properties(tools.hostile PROPERTIES TIMEOUT 240 ENVIRONMENT ${taskwire_asan_lean})
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+
+# The programs against scripted servers.
+taskwire_add_test(tools.hostile extra
+    COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker}
+    ENVIRONMENT ${taskwire_asan_lean})
+foreach(part IN ITEMS script upgrade)
+    taskwire_add_test(tools.worker-${part} default
+        COMMAND ${python} ${here}/worker_${part}_test.py ${worker})
+endforeach()
+
+# The programs on the shared broker.
+taskwire_add_test(tools.producer-broker default BROKER
+    COMMAND ${python} ${here}/producer_broker_test.py ${producer} ${broker_sh})
+taskwire_add_test(tools.producer-script default BROKER
+    COMMAND ${python} ${here}/producer_script_test.py ${producer} ${worker} ${broker_sh}
+        ${broker_dir})
+function(add_worker_tests tier)
+    foreach(part IN LISTS ARGN)
+        taskwire_add_test(tools.worker-${part} ${tier} BROKER
+            COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
+                ${broker_dir}
+            ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+    endforeach()
+endfunction()
+add_worker_tests(default broker commands ending failed faults limits output retry service supply)
+add_worker_tests(extra delay health log policies rights stop_matrix topology)
+taskwire_add_test(tools.tls default BROKER
+    COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
+    PROPERTIES RESOURCE_LOCK taskwire_client)
+taskwire_add_test(tools.bench-broker extra BROKER
+    COMMAND ${python} ${here}/bench_broker_test.py $<TARGET_FILE:taskwire-bench> ${broker_sh})
+
+# These stop, suspend and kill brokers of their own.
+taskwire_add_test(tools.producer-faults extra
+    COMMAND ${python} ${here}/producer_faults_test.py ${producer} ${broker_sh})
+taskwire_add_test(tools.worker-outage extra
+    COMMAND ${python} ${here}/worker_outage_test.py ${producer} ${worker} ${broker_sh}
+        $<TARGET_FILE:taskwire_fault_proxy>)
+foreach(part IN ITEMS cluster lease silence)
+    taskwire_add_test(tools.worker-${part} extra
+        COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
+        PROPERTIES TIMEOUT 1500)
+endforeach()

@@ -53,7 +53,8 @@ constexpr const char* common_line =
 
 } // namespace
 
-TEST_CASE("common JSON: with any byte at any place it reads as nlohmann-json, or gives up") {
+TEST_CASE("common JSON: with any byte at any place it reads as nlohmann-json, or gives up" *
+          doctest::test_suite("exhaustive")) {
     const std::string good = common_line;
     REQUIRE(is_read_as_by_nlohmann(good));
     int taken = 0;
@@ -66,7 +67,8 @@ TEST_CASE("common JSON: with any byte at any place it reads as nlohmann-json, or
     CHECK(taken > 5'000);
 }
 
-TEST_CASE("common JSON: likewise with pieces of a line in other places") {
+TEST_CASE("common JSON: likewise with pieces of a line in other places" *
+          doctest::test_suite("exhaustive")) {
     const std::string good = common_line;
     std::mt19937 roll(1);
     int taken = 0;

@@ -68,7 +68,8 @@ std::string listed(std::vector<std::string> arguments) {
 
 } // namespace
 
-TEST_CASE("no output and no list of processes shows four characters of a password") {
+TEST_CASE("no output and no list of processes shows four characters of a password" *
+          doctest::test_suite("exhaustive")) {
     std::mt19937 random(14); // NOLINT: the same passwords at each run
     for (int i = 0; i < 5'000; ++i) {
         const std::string password = random_password(random);

@@ -1,0 +1,36 @@
+# In which order tests start, and how many run at once. ctest starts the longest first, and knows
+# their durations only from an earlier run in the same folder; so the long ones are listed here. A
+# name also stands for the tests that end with it, such as those on other RabbitMQ versions.
+set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
+    package-consumer.fetched bench-broker producer-faults worker-cluster worker-health worker-lease
+    worker-outage worker-retry worker-silence broker.client broker.fault away rolling chaos.cluster)
+set(tests_over_ten_seconds captures exhaustive lib.client lib.loss blocking.scripted tools.process
+    producer-broker worker-broker worker-delay worker-failed worker-policies worker-supply)
+
+# These mostly wait for timers, so more of them fit beside each other.
+set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
+    producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease
+    worker-outage worker-retry worker-silence worker-supply broker.fault away)
+
+function(taskwire_name_matches result name list)
+    list(JOIN ${list} "|" endings)
+    string(REGEX MATCH "(^|[-.])(${endings})$" match ${name})
+    set(${result} "${match}" PARENT_SCOPE)
+endfunction()
+
+function(taskwire_schedule name)
+    taskwire_name_matches(very_long ${name} tests_over_a_minute)
+    taskwire_name_matches(long ${name} tests_over_ten_seconds)
+    if(very_long)
+        set_tests_properties(${name} PROPERTIES COST 100)
+    elseif(long)
+        set_tests_properties(${name} PROPERTIES COST 30)
+    endif()
+    # run.sh gives ctest five of these "processors" for each core.
+    taskwire_name_matches(waits ${name} waiting_tests)
+    if(waits)
+        set_tests_properties(${name} PROPERTIES PROCESSORS 2)
+    else()
+        set_tests_properties(${name} PROPERTIES PROCESSORS 3)
+    endif()
+endfunction()
