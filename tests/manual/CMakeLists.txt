@@ -6,3 +6,5 @@ taskwire_add_test(manual.pages extra
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py $<TARGET_FILE:taskwire-manual>)
 taskwire_add_test(manual.recipes extra BROKER
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${producer} ${worker} ${broker_dir})
+taskwire_add_test(manual.reference fast
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR})
