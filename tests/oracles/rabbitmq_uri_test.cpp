@@ -131,7 +131,7 @@ constexpr difference differences[] = {
 
 /// Our result in the judge's form. Absent parts have their defaults, because RabbitMQ fills them
 /// in.
-std::string ours(const std::string& text) {
+std::string our_reading(const std::string& text) {
     uri parsed;
     if (parse_uri(text, parsed))
         return "refused";
@@ -216,7 +216,7 @@ TEST_CASE("each difference from RabbitMQ's URI parser is there, and is of the ki
         CAPTURE(std::string{each.example});
         CHECK(each.is_one(pieces{each.example}));
         const auto theirs = without_reason(shared_rabbitmq_judge().ask('U', each.example).text);
-        const auto shown = ours(each.example);
+        const auto shown = our_reading(each.example);
         CAPTURE(theirs);
         CAPTURE(shown);
         CHECK((theirs == "refused") == (each.what == kind::they_refuse));
@@ -236,7 +236,7 @@ TEST_CASE("RabbitMQ's URI parser and ours agree on all else") {
     std::size_t taken_by_both = 0;
     for (std::size_t index = 0; index < texts.size(); ++index) {
         const auto theirs = without_reason(verdicts[index].text);
-        const auto shown = ours(texts[index]);
+        const auto shown = our_reading(texts[index]);
         taken_by_both += theirs == shown && shown != "refused" ? 1 : 0;
         if (theirs == shown || is_allowed(texts[index], theirs, shown))
             continue;

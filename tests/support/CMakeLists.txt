@@ -13,3 +13,5 @@ taskwire_add_test(certificates fast
 # taskwire_test_support: frames as a server sends them, text of frames and events, scripts.
 add_library(taskwire_test_support STATIC frames.cpp judge.cpp print.cpp script.cpp watch.cpp world.cpp)
 target_link_libraries(taskwire_test_support PUBLIC taskwire::proto taskwire_test_main)
+# Programs with a main of their own use this file alone: its object must not refer to doctest.
+set_source_files_properties(frames.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
