@@ -8,6 +8,7 @@ many messages in flight; what has no bound is not counted. Instructions and syst
 kernel that lets them trace; without them the test skips those counts and says so.
 """
 
+import dataclasses
 import json
 import pathlib
 import sys
@@ -28,14 +29,18 @@ def counts(bench, mode, limits, tools):
         task = measuring.Task(workload, 20_000)
         result["allocations"] = measuring.measure(bench, program, task, new_end(task)) \
             ["allocations_per_message"]
-    task = measuring.Task(workload, 8_000, window=int(*in_flight))
-    for counted in limits.keys() & tools.keys():
-        result[counted] = tools[counted](bench, program, task, new_end)
+    if "system_calls" in limits and "system_calls" in tools:
+        task = measuring.Task(workload, 8_000, window=int(*in_flight))
+        result["system_calls"] = measuring.system_calls(bench, program, task, new_end)
+    if "instructions" in limits and "instructions" in tools:
+        frozen = dataclasses.replace(bench, preload=f"{bench.folder}/libfrozen_clock.so")
+        task = measuring.Task(workload, 24_000, window=int(*in_flight))
+        result["instructions"] = measuring.instructions(frozen, program, task, new_end)
     return result
 
 
 def main():
-    bench = measuring.Bench(sys.argv[1])
+    bench = measuring.Bench(pathlib.Path(sys.argv[1]).resolve())
     bounds = json.loads((pathlib.Path(__file__).parent / "bounds.json").read_text())
     tools = measuring.counters()
     failed = False

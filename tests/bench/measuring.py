@@ -44,10 +44,12 @@ class Bench:
     folder: str
     client_core: str = "0"
     sink_core: str = "0"
+    preload: str = ""  # a shared library for the client
 
     def pinned(self, command):
         """The command, bound with its children to the client's core."""
-        return ["taskset", "-c", self.client_core, *command]
+        environment = ["env", f"LD_PRELOAD={self.preload}"] if self.preload else []
+        return ["taskset", "-c", self.client_core, *environment, *command]
 
 
 class Sink:
