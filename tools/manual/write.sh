@@ -9,14 +9,14 @@ mkdir -p share/man/man7
 {
     cat <<'END'
 '\" t
-.\" Generated from docs/task-life.md and docs/failures.md by the target `manual`.
+.\" Generated from pages in docs/ by the target `manual`.
 .TH TASKWIRE 7 "" taskwire "taskwire manual"
 .nh
 .ad l
 .SH NAME
 taskwire \- what happens to a task
 END
-    for page in task-life failures; do
+    for page in task-life commands failures; do
         sed -E 's/^# .*/\U&/' "$docs/$page.md" | lowdown -Tman --out-no-smarty --nroff-nolinks
     done
     printf '%s\n' '.SH SEE ALSO' '.BR taskwire\-producer (1),' '.BR taskwire\-worker (1)'
