@@ -61,5 +61,5 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
     taskwire_add_test(bench-peers extra
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR}
         PROGRAMS taskwire_bench_client taskwire_bench_floor taskwire_bench_rabbitmqc
-            taskwire_bench_sink taskwire-producer taskwire-worker)
+            taskwire_bench_sink)
 endif()

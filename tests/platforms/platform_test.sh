@@ -79,6 +79,7 @@ END
     wineserver --persistent
     wineboot >"$work/wine.log" 2>&1
     wine "$work/build/tests/blocking/blocking_test.exe" --test-suite=broker
+    wine "$work/build/tests/proto/test_proto_recovery.exe" --test-suite=exhaustive
     fast_tests
 }
 
