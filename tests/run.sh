@@ -81,7 +81,7 @@ build() { # build TIER
     asan:*) flags='-O1 -g1' sanitize=address,undefined ;;
     tsan:*) flags='-O1 -g1' sanitize=thread ;;
     # The extra tier measures and packages the programs, so it builds them like a release.
-    :extra) type=RelWithDebInfo flags='-O2 -g1 -DNDEBUG' linker='' batch=0 ;;
+    :extra) type=Release flags='-O2 -DNDEBUG' linker='' batch=0 ;;
     esac
     step build
     mkdir -p "$folder"
