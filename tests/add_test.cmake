@@ -59,11 +59,11 @@ function(taskwire_add_test name tier)
 endfunction()
 
 # A program of unit tests, in the fast tier. If it has cases that take seconds, they are in the
-# doctest suite "exhaustive" and run in the default tier.
+# doctest suite "exhaustive" and run in the extra tier, on optimised code.
 function(taskwire_add_unit_test name program has_exhaustive_suite)
     if(has_exhaustive_suite)
         taskwire_add_test(${name} fast COMMAND ${program} --test-suite-exclude=exhaustive)
-        taskwire_add_test(${name}-exhaustive default COMMAND ${program} --test-suite=exhaustive)
+        taskwire_add_test(${name}-exhaustive extra COMMAND ${program} --test-suite=exhaustive)
     else()
         taskwire_add_test(${name} fast COMMAND ${program})
     endif()

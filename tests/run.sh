@@ -27,6 +27,7 @@ Other options go to ctest: tests/run.sh --fast -R proto
 END
 }
 
+declare -A sanitizers=([asan]='address,undefined' [tsan]=thread)
 tiers=() sanitizer='' ctest_options=()
 
 parse_options() {
@@ -70,28 +71,34 @@ folder_of() { # folder_of TIER
     fi
 }
 
+# Sources that are compiled together read Asio's headers once, which saves most of the time.
+common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON
+    -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON)
+# The extra tier measures and packages the programs, so it builds them like a release.
+release_options=(-DCMAKE_BUILD_TYPE=Release '-DCMAKE_CXX_FLAGS_RELEASE=-O2 -DNDEBUG'
+    -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
+# All else aims at a short build. The limit on sources compiled together keeps one edit cheap.
+quick_options=(-DCMAKE_BUILD_TYPE=Debug -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DTASKWIRE_SHARED_FMT=ON
+    -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
+
 build() { # build TIER
-    local folder extra=OFF type=Debug flags=-O0 linker=-fuse-ld=mold sanitize=''
-    # Sources that are compiled together read Asio's headers once, which saves most of the time; two
-    # of them must not use the same private name. A limit on their number keeps one edit cheap.
-    local batch=22
+    local folder extra=OFF options
     folder=$root/$(folder_of "$1")
     [[ $1 != extra ]] || extra=ON
     case $sanitizer:$1 in
-    asan:*) flags='-O1 -g1' sanitize=address,undefined ;;
-    tsan:*) flags='-O1 -g1' sanitize=thread ;;
-    # The extra tier measures and packages the programs, so it builds them like a release.
-    :extra) type=Release flags='-O2 -DNDEBUG' linker='' batch=0 ;;
+    :extra) options=("${release_options[@]}") ;;
+    :*) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DTASKWIRE_PRECOMPILE=ON) ;;
+    *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O1 -g1'
+        -DTASKWIRE_SANITIZE="${sanitizers[$sanitizer]}") ;;
     esac
     step build
     mkdir -p "$folder"
-    quietly "$folder/build.log" cmake -S "$root" -B "$folder" -G Ninja \
-        -DCMAKE_BUILD_TYPE="$type" -DCMAKE_CXX_FLAGS_"${type^^}"="$flags" \
-        -DCMAKE_EXE_LINKER_FLAGS="$linker" -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache)" \
-        -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE="$batch" -DTASKWIRE_UNITY_TESTS=ON \
-        -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_EXTRA_TESTS="$extra" -DTASKWIRE_BUILD_CODEGEN=ON \
-        -DTASKWIRE_WERROR=ON -DTASKWIRE_SANITIZE="$sanitize"
-    quietly "$folder/build.log" cmake --build "$folder" --target "tests-$1"
+    quietly "$folder/build.log" cmake -S "$root" -B "$folder" "${common_options[@]}" \
+        "${options[@]}" -DTASKWIRE_EXTRA_TESTS="$extra" \
+        -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache)"
+    # Without this setting ccache skips every source that uses a precompiled header.
+    CCACHE_SLOPPINESS=pch_defines,time_macros \
+        quietly "$folder/build.log" cmake --build "$folder" --target "tests-$1"
     step_done "$(folder_of "$1"), no warnings"
 }
 
@@ -126,8 +133,8 @@ main() {
         has_run=yes
     done
     if [[ ! $has_run ]]; then
-        echo "tests/run.sh: '${ctest_options[*]}' selects no test in: ${tiers[*]}" \
-            "(tests/run.sh --all -N lists all tests)" >&2
+        echo "tests/run.sh: '${ctest_options[*]}' selects no test in: ${tiers[*]};" \
+            "add --all to look in every tier" >&2
         return 1
     fi
     if [[ ${tiers[*]} == default ]]; then

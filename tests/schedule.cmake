@@ -4,7 +4,7 @@
 set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
     package-consumer.fetched bench-broker producer-faults worker-cluster worker-health worker-lease
     worker-outage worker-retry worker-silence broker.client broker.fault away rolling chaos.cluster)
-set(tests_over_ten_seconds captures exhaustive lib.client lib.loss blocking.scripted tools.process
+set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-supply)
 
 # These mostly wait for timers, so more of them fit beside each other.

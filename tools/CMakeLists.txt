@@ -4,12 +4,19 @@ find_package(OpenSSL REQUIRED)
 find_path(TASKWIRE_CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED
     DOC "Folder of CLI11's headers (Debian: libcli11-dev)")
 
-# Only fmt's headers are used: the name of its library changes with each release of a distribution.
-find_path(TASKWIRE_FMT_INCLUDE_DIR fmt/format.h REQUIRED
-    DOC "Folder of fmt's headers (Debian: libfmt-dev)")
+# By default only fmt's headers are used, because the name of its library changes with each release
+# of a distribution.
+option(TASKWIRE_SHARED_FMT "Link fmt's library, which shortens the build" OFF)
 add_library(taskwire_fmt INTERFACE)
-target_include_directories(taskwire_fmt SYSTEM INTERFACE ${TASKWIRE_FMT_INCLUDE_DIR})
-target_compile_definitions(taskwire_fmt INTERFACE FMT_HEADER_ONLY)
+if(TASKWIRE_SHARED_FMT)
+    find_package(fmt REQUIRED)
+    target_link_libraries(taskwire_fmt INTERFACE fmt::fmt)
+else()
+    find_path(TASKWIRE_FMT_INCLUDE_DIR fmt/format.h REQUIRED
+        DOC "Folder of fmt's headers (Debian: libfmt-dev)")
+    target_include_directories(taskwire_fmt SYSTEM INTERFACE ${TASKWIRE_FMT_INCLUDE_DIR})
+    target_compile_definitions(taskwire_fmt INTERFACE FMT_HEADER_ONLY)
+endif()
 
 # A folder as a library, taskwire_tools_<folder>. Only targets that link it find its headers as
 # <folder/...>, so the compiler enforces that dependencies run one way. A symbolic link to the

@@ -14,11 +14,11 @@ taskwire_add_test(released.headers extra
 
 foreach(version IN ITEMS v1 v2)
     set(scripts ${CMAKE_CURRENT_SOURCE_DIR}/${version})
-    taskwire_add_test(released-${version}.tasks default BROKER
+    taskwire_add_test(released-${version}.tasks extra BROKER
         COMMAND ${with_url} ${python} ${scripts}/tasks.py ${producer} ${worker})
-    taskwire_add_test(released-${version}.options default CERTIFICATES
+    taskwire_add_test(released-${version}.options extra CERTIFICATES
         COMMAND ${python} ${scripts}/options.py ${producer} ${worker} $<TARGET_FILE:taskwire-bench>
             ${certificates_dir}/ca.pem)
 endforeach()
-taskwire_add_test(released-v2.output default BROKER
+taskwire_add_test(released-v2.output extra BROKER
     COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/v2/output.py ${producer} ${worker})
