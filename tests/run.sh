@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs, builds and runs one tier of the tests, on a fresh machine or a used one.
+# Installs, builds and runs the tests, on a fresh machine or a used one.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -30,6 +30,11 @@ END
 declare -A sanitizers=([asan]='address,undefined' [tsan]=thread)
 tiers=() sanitizer='' ctest_options=()
 
+refuse() {
+    echo "tests/run.sh: $* (see --help)" >&2
+    exit 64
+}
+
 parse_options() {
     while (($# > 0)); do
         case $1 in
@@ -47,6 +52,23 @@ parse_options() {
         tiers=(default)
         [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || tiers+=(extra)
     fi
+}
+
+# ctest ignores what it does not know, and would run a whole tier after a typing error.
+check_ctest_options() {
+    local word previous='' known
+    known=$(ctest --help | grep -oE -- '--[a-z-]+')
+    for word in "${ctest_options[@]}"; do
+        case $word in
+        # It would run tests of the default tier, too, without building them.
+        --rerun-failed) [[ ${tiers[*]} != fast ]] || refuse "use $word without --fast" ;;
+        --*) grep -qxF -- "${word%%=*}" <<<"$known" || refuse "unknown option '$word'" ;;
+        -*) ;;
+        *) [[ $previous == -* ]] || refuse "unexpected word '$word'; -R NAME selects tests" ;;
+        esac
+        previous=$word
+    done
+    [[ ! $previous =~ ^-(R|E|L|LE)$ ]] || refuse "$previous needs a regular expression"
 }
 
 install_packages() { # install_packages TIER
@@ -114,6 +136,14 @@ ctest_in() { # ctest_in TIER CTEST-OPTION...
         "${@:2}" "${ctest_options[@]}"
 }
 
+# When ctest is interrupted or stops at a failure, it does not run the tests that stop the brokers.
+stop_brokers() { # stop_brokers TIER
+    local folder
+    for folder in "$root/$(folder_of "$1")"/broker*/; do
+        "$root/tests/support/broker.sh" stop "$folder" || true
+    done
+}
+
 # RabbitMQ 3.13 and 4.2 take turns, a day each.
 choose_broker() {
     local versions=(3.13 4.2)
@@ -126,17 +156,16 @@ main() {
     choose_broker
     for tier in "${tiers[@]}"; do
         install_packages "$tier"
+        check_ctest_options
         build "$tier"
         # Options such as -R may select no test of this tier, but some of the next.
         [[ $(ctest_in "$tier" -N) != *'Total Tests: 0' ]] || continue
+        trap 'stop_brokers "$tier"' EXIT
         ctest_in "$tier" --output-on-failure --no-tests=error
+        trap - EXIT
         has_run=yes
     done
-    if [[ ! $has_run ]]; then
-        echo "tests/run.sh: '${ctest_options[*]}' selects no test in: ${tiers[*]};" \
-            "add --all to look in every tier" >&2
-        return 1
-    fi
+    [[ $has_run ]] || refuse "'${ctest_options[*]}' selects no test (tiers: ${tiers[*]})"
     if [[ ${tiers[*]} == default ]]; then
         echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, packages," \
             "fuzzing, linters and benchmark guards."
