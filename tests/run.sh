@@ -97,8 +97,8 @@ folder_of() { # folder_of TIER
 common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON
     -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON)
 # The extra tier measures and packages the programs, so it builds them like a release.
-release_options=(-DCMAKE_BUILD_TYPE=Release '-DCMAKE_CXX_FLAGS_RELEASE=-O2 -DNDEBUG'
-    -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
+release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo
+    '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG' -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
 # All else aims at a short build. The limit on sources compiled together keeps one edit cheap.
 quick_options=(-DCMAKE_BUILD_TYPE=Debug -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DTASKWIRE_SHARED_FMT=ON
     -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
