@@ -40,7 +40,7 @@ endfunction()
 taskwire_add_room(units
     SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp
     USES taskwire_fmt)
-taskwire_add_room(desk
+taskwire_add_room(scheduler
     SOURCES channel_board.cpp delay.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
         desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp desk_waiting.cpp
         end_status.cpp finished_tasks.cpp idle_watch.cpp ladder.cpp lease_book.cpp lease_course.cpp
@@ -55,7 +55,7 @@ taskwire_add_room(process
     USES taskwire_tools_io)
 taskwire_add_room(health
     SOURCES address.cpp metrics.cpp queue_health.cpp server.cpp service_manager.cpp
-    USES taskwire_tools_desk taskwire_tools_io taskwire_tools_units)
+    USES taskwire_tools_scheduler taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(console
     SOURCES duration_histogram.cpp log_histogram.cpp progress.cpp rate_meter.cpp redrawn_line.cpp
         reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
@@ -71,7 +71,7 @@ taskwire_add_room(broker
     SOURCES advice.cpp base64.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
         high_priority_rungs.cpp message_copy.cpp message_id.cpp queue_plan.cpp queues.cpp
         retry_delays.cpp table_json.cpp task_line.cpp work_queue_name.cpp
-    USES taskwire_tools_cli taskwire_tools_desk nlohmann_json::nlohmann_json OpenSSL::Crypto)
+    USES taskwire_tools_cli taskwire_tools_scheduler nlohmann_json::nlohmann_json OpenSSL::Crypto)
 
 # The tools without main(), for their tests. No tool sees another.
 taskwire_add_room(producer
@@ -87,7 +87,7 @@ taskwire_add_room(worker
         statistics.cpp stderr_log.cpp stop_watchdog.cpp substitution.cpp supply_options.cpp task.cpp
         task_copy.cpp task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp
         worker_events.cpp
-    USES taskwire_tools_broker taskwire_tools_desk taskwire_tools_health taskwire_tools_process
+    USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check
     SOURCES run.cpp

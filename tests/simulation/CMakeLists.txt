@@ -19,13 +19,13 @@ taskwire_add_test(simulation-regressions fast COMMAND simulate --regressions)
 taskwire_add_test(simulation-fixed extra COMMAND simulate --seeds 1 10000)
 taskwire_add_test(simulation-fresh extra COMMAND simulate --fresh 2000)
 
-if(TARGET taskwire_tools_desk)
+if(TARGET taskwire_tools_scheduler)
     add_executable(simulate_tasks main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
         tasks/end_conduct.cpp tasks/line.cpp tasks/worker.cpp tasks/worker_bodies.cpp
         tasks/worker_channels.cpp tasks/worker_end.cpp tasks/worker_leases.cpp tasks/world.cpp)
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto)
-    target_link_libraries(simulate_tasks PRIVATE taskwire_tools_desk)
+    target_link_libraries(simulate_tasks PRIVATE taskwire_tools_scheduler)
     taskwire_add_test(simulation-tasks-short fast COMMAND simulate_tasks --seeds 1 300)
     taskwire_add_test(simulation-tasks-regressions fast COMMAND simulate_tasks --regressions)
     taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks --seeds 1 10000)

@@ -23,13 +23,13 @@ taskwire_add_room_test(cli EXHAUSTIVE
 taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp message_id_test.cpp queue_plan_test.cpp
     task_line_test.cpp)
-taskwire_add_room_test(desk
+taskwire_add_room_test(scheduler
     breaker_test.cpp channel_choice_test.cpp copy_attempts_test.cpp crash_evidence_test.cpp
     delay_test.cpp desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
     lease_state_test.cpp recognition_test.cpp rota_test.cpp shift_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
-    taskwire_add_test(tools.desk-boundary fast
-        COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_desk>
+    taskwire_add_test(tools.scheduler-boundary fast
+        COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
             ${CMAKE_NM})
 endif()
 taskwire_add_room_test(producer EXHAUSTIVE

@@ -13,7 +13,7 @@
 using namespace taskwire;
 using namespace taskwire::tools;
 using std::chrono::milliseconds;
-using numbers = std::vector<desk::delivery_number>;
+using numbers = std::vector<scheduling::delivery_number>;
 
 namespace {
 
@@ -23,7 +23,7 @@ struct writing : read_output {
                           }};
     numbers written;
 
-    void write(desk::delivery_number number, std::string_view body) {
+    void write(scheduling::delivery_number number, std::string_view body) {
         bodies.write(number, std::make_shared<const delivery>(delivered({}, false, body)));
     }
 };

@@ -1,8 +1,8 @@
-#include <desk/breaker.hpp>
+#include <scheduler/breaker.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -77,4 +77,4 @@ TEST_CASE("tasks that run for hours do not hold up others when some have failed"
     CHECK(one.may_begin(3, start + 2 * breaker::pause_last));
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

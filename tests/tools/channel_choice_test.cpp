@@ -1,10 +1,10 @@
-#include <desk/channel_choice.hpp>
+#include <scheduler/channel_choice.hpp>
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -61,4 +61,4 @@ TEST_SUITE("channel choice") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

@@ -1,8 +1,8 @@
-#include <desk/copy_attempts.hpp>
+#include <scheduler/copy_attempts.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
 
@@ -46,4 +46,4 @@ TEST_CASE("when the worker ends, a copy that waits is tried at once and not for 
     CHECK(copy.is_over(start + 3s));
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

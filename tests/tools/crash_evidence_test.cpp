@@ -1,8 +1,8 @@
-#include <desk/crash_evidence.hpp>
+#include <scheduler/crash_evidence.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -85,4 +85,4 @@ TEST_SUITE("crash evidence") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

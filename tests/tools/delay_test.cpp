@@ -1,4 +1,4 @@
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,10 +1,10 @@
 #include "office.hpp"
 
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 TEST_SUITE("a desk") {
     TEST_CASE("runs a task, and acknowledges it when it is done") {
@@ -414,4 +414,4 @@ TEST_SUITE("a desk") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

@@ -4,11 +4,11 @@
 
 using namespace std::chrono_literals;
 using namespace taskwire::tools::worker;
-using kind = taskwire::tools::desk::task_event::kind;
+using kind = taskwire::tools::scheduling::task_event::kind;
 
 namespace {
 
-std::string text_of(const taskwire::tools::desk::task_event& what) {
+std::string text_of(const taskwire::tools::scheduling::task_event& what) {
     return describe(what, {"mails.failed", 30min}).text;
 }
 
@@ -27,7 +27,7 @@ TEST_CASE("what becomes of a failed task is told with its cause") {
 }
 
 TEST_CASE("orders are told in words") {
-    using namespace taskwire::tools::desk;
+    using namespace taskwire::tools::scheduling;
     CHECK(describe(any_order{order::run{7, 0, 0}}) == "run 7 in slot 1");
     CHECK(describe(any_order{order::copy{.task = 7, .to = order::copy_place::rung, .rung = 10s}}) ==
           "copy 7 to the rung of 10s");

@@ -1,8 +1,8 @@
-#include <desk/expected_tasks.hpp>
+#include <scheduler/expected_tasks.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
 
@@ -22,4 +22,4 @@ TEST_CASE("a task that failed is expected back when it is due, but not for ever"
     CHECK(tasks.count_late(due + 1h) == 1);
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

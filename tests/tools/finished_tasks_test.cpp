@@ -1,14 +1,14 @@
 #include "delivered.hpp"
 
-#include <desk/finished_tasks.hpp>
-#include <desk/overtaken_tasks.hpp>
+#include <scheduler/finished_tasks.hpp>
+#include <scheduler/overtaken_tasks.hpp>
 #include <worker/task.hpp>
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -97,4 +97,4 @@ TEST_SUITE("overtaken tasks") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

@@ -1,10 +1,10 @@
-#include <desk/idle_watch.hpp>
+#include <scheduler/idle_watch.hpp>
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 TEST_SUITE("an idle watch") {
     using namespace std::chrono_literals;
@@ -72,4 +72,4 @@ TEST_SUITE("an idle watch") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

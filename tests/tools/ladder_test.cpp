@@ -1,11 +1,11 @@
 #include <broker/retry_delays.hpp>
-#include <desk/ladder.hpp>
+#include <scheduler/ladder.hpp>
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -129,4 +129,4 @@ TEST_SUITE("delays") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

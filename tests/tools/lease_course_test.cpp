@@ -1,8 +1,8 @@
-#include <desk/lease_course.hpp>
+#include <scheduler/lease_course.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
 using what_next = order::lease::step;
@@ -72,4 +72,4 @@ TEST_SUITE("the course of a lease") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

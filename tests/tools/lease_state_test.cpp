@@ -1,10 +1,10 @@
-#include <desk/lease_state.hpp>
+#include <scheduler/lease_state.hpp>
 
 #include <doctest/doctest.h>
 
 using namespace std::chrono_literals;
-using taskwire::tools::desk::lease_state;
-using taskwire::tools::desk::lease_step;
+using taskwire::tools::scheduling::lease_state;
+using taskwire::tools::scheduling::lease_step;
 
 namespace {
 

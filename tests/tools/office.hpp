@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
 using event = task_event::kind;
@@ -90,4 +90,4 @@ inline desk_options with_slots(std::size_t count) {
     return {.slot_count = count, .channel_count = count};
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

@@ -1,11 +1,11 @@
-#include <desk/recognition.hpp>
+#include <scheduler/recognition.hpp>
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <utility>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -70,4 +70,4 @@ TEST_SUITE("recognition") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

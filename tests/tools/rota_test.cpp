@@ -1,4 +1,4 @@
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
 
@@ -130,4 +130,4 @@ TEST_SUITE("a rota") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

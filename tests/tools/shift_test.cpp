@@ -1,13 +1,13 @@
 #include "office.hpp"
 
-#include <desk/shift.hpp>
+#include <scheduler/shift.hpp>
 
 #include <doctest/doctest.h>
 
 #include <csignal>
 #include <vector>
 
-namespace taskwire::tools::desk {
+namespace taskwire::tools::scheduling {
 
 namespace {
 
@@ -176,4 +176,4 @@ TEST_SUITE("a shift") {
     }
 }
 
-} // namespace taskwire::tools::desk
+} // namespace taskwire::tools::scheduling

@@ -42,35 +42,35 @@ std::uint64_t attempt_with(const table& headers) {
 
 TEST_SUITE("verdict") {
     TEST_CASE("the exit status decides") {
-        desk::exit_statuses stop;
+        scheduling::exit_statuses stop;
         stop.set(99);
-        CHECK(judge(exited(0), stop) == desk::verdict::done);
-        CHECK(judge(exited(1), stop) == desk::verdict::failed);
-        CHECK(judge(exited(65), stop) == desk::verdict::failed);
-        CHECK(judge(exited(126), stop) == desk::verdict::failed);
-        CHECK(judge(exited(127), stop) == desk::verdict::failed);
-        CHECK(judge(exited(255), stop) == desk::verdict::failed);
-        CHECK(judge(exited(99), stop) == desk::verdict::done_then_drain);
-        CHECK(judge(exited(99), {}) == desk::verdict::failed);
+        CHECK(judge(exited(0), stop) == scheduling::verdict::done);
+        CHECK(judge(exited(1), stop) == scheduling::verdict::failed);
+        CHECK(judge(exited(65), stop) == scheduling::verdict::failed);
+        CHECK(judge(exited(126), stop) == scheduling::verdict::failed);
+        CHECK(judge(exited(127), stop) == scheduling::verdict::failed);
+        CHECK(judge(exited(255), stop) == scheduling::verdict::failed);
+        CHECK(judge(exited(99), stop) == scheduling::verdict::done_then_drain);
+        CHECK(judge(exited(99), {}) == scheduling::verdict::failed);
     }
 
     TEST_CASE("signals and time-outs are failures") {
-        CHECK(judge(ended_by(ending::signaled, SIGKILL), {}) == desk::verdict::failed);
-        CHECK(judge(ended_by(ending::timed_out, SIGTERM), {}) == desk::verdict::failed);
-        CHECK(judge(ended_by(ending::timed_out, 0), {}) == desk::verdict::failed);
+        CHECK(judge(ended_by(ending::signaled, SIGKILL), {}) == scheduling::verdict::failed);
+        CHECK(judge(ended_by(ending::timed_out, SIGTERM), {}) == scheduling::verdict::failed);
+        CHECK(judge(ended_by(ending::timed_out, 0), {}) == scheduling::verdict::failed);
     }
 
     TEST_CASE("who is to blame when nothing could be executed") {
         const auto of_exec = [](int error) {
             return judge(failed_with(ending::could_not_execute, error), {});
         };
-        CHECK(of_exec(ENOENT) == desk::verdict::stop_worker);
-        CHECK(of_exec(EACCES) == desk::verdict::stop_worker);
-        CHECK(of_exec(E2BIG) == desk::verdict::failed);
-        CHECK(of_exec(ENOMEM) == desk::verdict::start_again);
+        CHECK(of_exec(ENOENT) == scheduling::verdict::stop_worker);
+        CHECK(of_exec(EACCES) == scheduling::verdict::stop_worker);
+        CHECK(of_exec(E2BIG) == scheduling::verdict::failed);
+        CHECK(of_exec(ENOMEM) == scheduling::verdict::start_again);
         CHECK(judge(failed_with(ending::could_not_start, EAGAIN), {}) ==
-              desk::verdict::start_again);
-        CHECK(judge(failed_with(ending::could_not_start, EPERM), {}) == desk::verdict::stop_worker);
+              scheduling::verdict::start_again);
+        CHECK(judge(failed_with(ending::could_not_start, EPERM), {}) == scheduling::verdict::stop_worker);
     }
 
     TEST_CASE("in words") {

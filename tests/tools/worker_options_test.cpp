@@ -82,9 +82,9 @@ TEST_SUITE("worker options") {
         CHECK(options.retries.jitter_percent == 0);
         CHECK(options.retries.final_statuses.count() == 2);
         CHECK(options.retries.lost_run_count_max == 5);
-        CHECK(options.retries.at_end == desk::next_step::drop);
+        CHECK(options.retries.at_end == scheduling::next_step::drop);
         CHECK(options.queues.at(0).failed == "q.failed"); // of the queue, if it is created
-        CHECK(parse({"--failed-queue", "stop", "q"}).retries.at_end == desk::next_step::stop);
+        CHECK(parse({"--failed-queue", "stop", "q"}).retries.at_end == scheduling::next_step::stop);
         CHECK(parse({"--failed-queue", "x", "q"}).queues.at(0).failed == "x");
         CHECK(complaint({"--jitter", "101%", "q"}) ==
               "--jitter: '101' is not a number from 0 to 100");
@@ -227,7 +227,7 @@ TEST_SUITE("worker options") {
 
 TEST_SUITE("exit statuses") {
     TEST_CASE("lists and ranges") {
-        desk::exit_statuses found;
+        scheduling::exit_statuses found;
         CHECK(parse_exit_statuses("1,3,70-72", found).empty());
         CHECK(found.count() == 5);
         for (const std::size_t each : {1U, 3U, 70U, 71U, 72U})
@@ -239,7 +239,7 @@ TEST_SUITE("exit statuses") {
     }
 
     TEST_CASE("nonsense is refused and changes nothing") {
-        desk::exit_statuses found;
+        scheduling::exit_statuses found;
         found.set(5);
         for (const char* text : {"", "x", "256", "-1", "3-", "5-3", "1,,2", "1,", "1-2-3", " 1"}) {
             CAPTURE(text);

@@ -2,7 +2,7 @@
 
 #include <broker/carrier.hpp>
 #include <broker/queue_plan.hpp>
-#include <desk/queue_counts.hpp>
+#include <scheduler/queue_counts.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/retry_delays.hpp>
+#include <scheduler/retry_delays.hpp>
 
 #include <string>
 

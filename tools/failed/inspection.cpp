@@ -1,7 +1,7 @@
 #include <failed/inspection.hpp>
 
 #include <broker/queue_plan.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 #include <failed/listing.hpp>
 #include <io/descriptor.hpp>
 #include <io/escalate.hpp>

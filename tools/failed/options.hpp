@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
-#include <desk/retry_delays.hpp>
+#include <scheduler/retry_delays.hpp>
 #include <failed/selection.hpp>
 
 #include <cstddef>

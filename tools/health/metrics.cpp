@@ -18,14 +18,14 @@ void metrics::add_queue(const std::string& name) {
     queues_.push_back({label + '"'});
 }
 
-void metrics::on_event(const desk::task_event& what) {
+void metrics::on_event(const scheduling::task_event& what) {
     tally& of = queues_[what.from.value_or(0)];
-    if (what.what == desk::task_event::kind::written)
-        of.by_fate[static_cast<std::size_t>(desk::task_fate::done)] += what.count;
-    if (what.what != desk::task_event::kind::over)
+    if (what.what == scheduling::task_event::kind::written)
+        of.by_fate[static_cast<std::size_t>(scheduling::task_fate::done)] += what.count;
+    if (what.what != scheduling::task_event::kind::over)
         return;
     ++of.by_fate[static_cast<std::size_t>(what.end.fate)];
-    if (what.end.fate > desk::task_fate::failed || !what.exit_status) // no command has ended
+    if (what.end.fate > scheduling::task_fate::failed || !what.exit_status) // no command has ended
         return;
     const auto* const bound = std::ranges::lower_bound(bounds_ms, what.end.wall_time.count());
     ++of.by_time[static_cast<std::size_t>(bound - bounds_ms.begin())];
@@ -47,7 +47,7 @@ std::string metrics::render(const gauges& now) const {
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
     for (const tally& each : queues_)
         for (std::size_t fate = 0; fate < each.by_fate.size(); ++fate)
-            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, desk::task_fate_names[fate]),
+            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, scheduling::task_fate_names[fate]),
                 each.by_fate[fate]);
     begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
     for (const tally& each : queues_) {

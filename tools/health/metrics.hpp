@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/task_event.hpp>
+#include <scheduler/task_event.hpp>
 
 #include <array>
 #include <chrono>
@@ -27,7 +27,7 @@ struct gauges {
 class metrics {
   public:
     void add_queue(const std::string& name);
-    void on_event(const desk::task_event& what);
+    void on_event(const scheduling::task_event& what);
     void on_reconnected() { ++reconnect_count_; }
 
     std::string render(const gauges& now) const;
@@ -38,7 +38,7 @@ class metrics {
 
     struct tally {
         std::string label;
-        std::array<std::uint64_t, desk::task_fate_names.size()> by_fate = {};
+        std::array<std::uint64_t, scheduling::task_fate_names.size()> by_fate = {};
         std::array<std::uint64_t, bounds_ms.size() + 1> by_time = {};
         std::chrono::milliseconds time{0};
     };

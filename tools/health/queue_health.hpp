@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/queue_counts.hpp>
+#include <scheduler/queue_counts.hpp>
 
 #include <chrono>
 #include <cstdint>

@@ -3,7 +3,7 @@
 #include <broker/queue_plan.hpp>
 #include <broker/work_queue_name.hpp>
 #include <cli/takes.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 #include <producer/delimiter.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>

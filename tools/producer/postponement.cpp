@@ -1,6 +1,6 @@
 #include <producer/postponement.hpp>
 
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 namespace taskwire::tools::producer {
 

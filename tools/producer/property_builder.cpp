@@ -1,6 +1,6 @@
 #include <producer/property_builder.hpp>
 
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <fmt/format.h>
 

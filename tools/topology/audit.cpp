@@ -1,7 +1,7 @@
 #include <topology/audit.hpp>
 
 #include <broker/queue_plan.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 #include <io/escalate.hpp>
 #include <topology/definitions.hpp>
 #include <topology/unused_rungs.hpp>

@@ -1,6 +1,6 @@
 #include <topology/unused_rungs.hpp>
 
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <algorithm>
 #include <iterator>

@@ -15,13 +15,13 @@ constexpr std::size_t piece_size_max = std::size_t{256} << 10U;
 
 } // namespace
 
-void bodies::write(desk::delivery_number task, const std::shared_ptr<const delivery>& message) {
+void bodies::write(scheduling::delivery_number task, const std::shared_ptr<const delivery>& message) {
     if (!waiting_.empty() || !pass(task, *message))
         waiting_.push_back({task, message});
     await_output();
 }
 
-void bodies::forget(desk::delivery_number task) {
+void bodies::forget(scheduling::delivery_number task) {
     if (const auto found = std::ranges::find(passed_, task, &passed_body::task);
         found != passed_.end())
         passed_.erase(found);
@@ -32,7 +32,7 @@ void bodies::forget(desk::delivery_number task) {
 }
 
 /// Gives the output one piece, if it has room. True if that was the last.
-bool bodies::pass(desk::delivery_number task, const delivery& message) {
+bool bodies::pass(scheduling::delivery_number task, const delivery& message) {
     if (out_.pending() >= piece_size_max)
         return false;
     if (as_json_ && offset_ == 0) {
@@ -57,7 +57,7 @@ void bodies::await_output() {
 
 void bodies::on_written() {
     is_awaiting_ = false;
-    std::vector<desk::delivery_number> written;
+    std::vector<scheduling::delivery_number> written;
     written.reserve(passed_.size());
     for (; !passed_.empty() && passed_.front().end <= out_.written(); passed_.pop_front())
         written.push_back(passed_.front().task);

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/task_facts.hpp>
+#include <scheduler/task_facts.hpp>
 #include <io/output.hpp>
 
 #include <taskwire/message.hpp>
@@ -21,7 +21,7 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the output's executor.
 class bodies {
   public:
-    using written_function = std::function<void(const std::vector<desk::delivery_number>&)>;
+    using written_function = std::function<void(const std::vector<scheduling::delivery_number>&)>;
 
     /// `as_json`: whole tasks instead of their bodies; see append_task_line.
     bodies(output& out, char terminator, written_function on_written, bool as_json = false)
@@ -30,24 +30,24 @@ class bodies {
           as_json_(as_json),
           on_written_(std::move(on_written)) {}
 
-    void write(desk::delivery_number task, const std::shared_ptr<const delivery>& message);
+    void write(scheduling::delivery_number task, const std::shared_ptr<const delivery>& message);
     /// Nobody waits for the task's body any longer. If it has begun, it is written to its end.
-    void forget(desk::delivery_number task);
+    void forget(scheduling::delivery_number task);
 
   private:
-    static constexpr desk::delivery_number forgotten = 0;
+    static constexpr scheduling::delivery_number forgotten = 0;
 
     struct waiting_body {
-        desk::delivery_number task;
+        scheduling::delivery_number task;
         std::shared_ptr<const delivery> message;
     };
     /// The output has all of it.
     struct passed_body {
-        desk::delivery_number task;
+        scheduling::delivery_number task;
         std::uint64_t end; // its position there
     };
 
-    bool pass(desk::delivery_number task, const delivery& message);
+    bool pass(scheduling::delivery_number task, const delivery& message);
     void await_output();
     void on_written();
 

@@ -111,11 +111,11 @@ asio::awaitable<bool> census::is_queue_empty(std::size_t queue) {
 
 // --- whether those in rungs are still there
 
-void census::on_event(const desk::task_event& what) {
-    using kind = desk::task_event::kind;
+void census::on_event(const scheduling::task_event& what) {
+    using kind = scheduling::task_event::kind;
     if (what.what == kind::kept)
         queues_[what.from.value_or(0)].waiting.on_kept();
-    if (what.what != kind::over || what.end.fate != desk::task_fate::retried)
+    if (what.what != kind::over || what.end.fate != scheduling::task_fate::retried)
         return;
     if (next_check_.expiry() > clock::now() + what.end.retry_in)
         next_check_.cancel(); // it would be too late

@@ -3,7 +3,7 @@
 #include <broker/carrier.hpp>
 #include <broker/connection_watch.hpp>
 #include <console/reporter.hpp>
-#include <desk/task_event.hpp>
+#include <scheduler/task_event.hpp>
 #include <worker/crew.hpp>
 #include <worker/work_queue.hpp>
 
@@ -35,7 +35,7 @@ class census {
           next_check_(executor) {}
 
     /// Notes where the copies of tasks are.
-    void on_event(const desk::task_event& what);
+    void on_event(const scheduling::task_event& what);
 
     /// Whether no task is left in a queue or a rung, nor on its way between them.
     asio::awaitable<finding> look_for_tasks();

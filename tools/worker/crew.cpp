@@ -34,7 +34,7 @@ constexpr std::chrono::milliseconds count_lag{200};
 
 } // namespace
 
-crew::crew(const strand& executor, desk::desk& tasks, const run_tools& tools, carrier& by,
+crew::crew(const strand& executor, scheduling::desk& tasks, const run_tools& tools, carrier& by,
            uuid_source& ids, work_queues& queues, handlers tell)
     : strand_(executor),
       desk_(tasks),
@@ -45,7 +45,7 @@ crew::crew(const strand& executor, desk::desk& tasks, const run_tools& tools, ca
       ids_(ids),
       bodies_(
           tools.out, tools.options.terminator(),
-          [this](const auto& written) { this->tell(&desk::desk::written, written); },
+          [this](const auto& written) { this->tell(&scheduling::desk::written, written); },
           tools.options.writes_json),
       alarm_(executor),
       changed_(executor) {
@@ -58,7 +58,7 @@ crew::crew(const strand& executor, desk::desk& tasks, const run_tools& tools, ca
 }
 
 void crew::add_intake(std::size_t channel) {
-    const desk::desk_options& rules = desk_.options();
+    const scheduling::desk_options& rules = desk_.options();
     work_queue& queue = queues_[rules.queue_of(channel)];
     consumer_options how{.prefetch_count =
                              static_cast<std::uint16_t>(rules.prefetch_of(rules.queue_of(channel))),
@@ -72,7 +72,7 @@ void crew::add_intake(std::size_t channel) {
         .on_overdue = [this, channel](const error& why) { on_overdue(channel, why); },
         .on_away = [this, &queue](const error& refusal) { tell_.on_away(queue, refusal); },
         .on_back = [this, &queue] { tell_.on_back(queue); },
-        .on_phase = [this, channel](auto phase) { tell(&desk::desk::channel_is, channel, phase); },
+        .on_phase = [this, channel](auto phase) { tell(&scheduling::desk::channel_is, channel, phase); },
         .returned_count = [this] { return desk_.returned_count(); }};
     intakes_.push_back(std::make_unique<intake>(strand_, queue, how, std::move(told)));
     if (rules.needs_rota())
@@ -96,7 +96,7 @@ asio::awaitable<void> crew::ask_for_patience() {
     } catch (const error&) { // the connection is lost again
         is_patient = true;
     }
-    tell(&desk::desk::connection_open, is_patient);
+    tell(&scheduling::desk::connection_open, is_patient);
 }
 
 void crew::start() {
@@ -135,7 +135,7 @@ asio::awaitable<void> crew::end_leases() {
 
 asio::awaitable<void> crew::lend_channel(std::function<asio::awaitable<void>()> use) {
     intake& lender = *intakes_.front();
-    tell(&desk::desk::lend_channel, true);
+    tell(&scheduling::desk::lend_channel, true);
     co_await await_change([&] { return lender.is_at_rest(); }, lending_time_max);
     if (lender.is_at_rest() && desk_.is_idle() && desk_.takes_tasks()) {
         co_await lender.close();
@@ -144,7 +144,7 @@ asio::awaitable<void> crew::lend_channel(std::function<asio::awaitable<void>()> 
         co_await by_.rest();
         co_await await_change({}, count_lag);
     }
-    tell(&desk::desk::lend_channel, false);
+    tell(&scheduling::desk::lend_channel, false);
     co_await await_change([&] { return lender.is_open() || !desk_.takes_tasks(); },
                           lending_time_max);
 }
@@ -178,12 +178,12 @@ asio::awaitable<void> crew::read(std::size_t channel) {
             const auto now = clock::now();
             if (const auto number = has_room() && is_plain(*task) ? desk_.pass(channel, now) : 0) {
                 if (tools_.say.verbosity() > 1)
-                    tools_.say.trace(describe(desk::order::run{number}));
+                    tools_.say.trace(describe(scheduling::order::run{number}));
                 bodies_.write(
                     number, hand_.add({number, queue, from.source(), std::move(task), {}}).message);
                 continue;
             }
-            const desk::task_facts facts = facts_for(*task, queues_[queue]);
+            const scheduling::task_facts facts = facts_for(*task, queues_[queue]);
             hand_.add({desk_.delivered(channel, facts, now), queue, from.source(), task, facts.id});
             carry_out();
             continue;
@@ -196,10 +196,10 @@ asio::awaitable<void> crew::read(std::size_t channel) {
     on_channel_end(channel, *fault);
 }
 
-desk::task_facts crew::facts_for(const delivery& task, const work_queue& from) {
+scheduling::task_facts crew::facts_for(const delivery& task, const work_queue& from) {
     const bool has_command = desk_.options().has_commands;
     const bool needs_id = has_command && !message_id_of(task.properties());
-    desk::task_facts facts = facts_of(task, needs_id ? ids_.next() : "", from.name, has_command);
+    scheduling::task_facts facts = facts_of(task, needs_id ? ids_.next() : "", from.name, has_command);
     facts.fits_batch =
         desk_.options().has_batches() && fits_batch(task, tools_.options.terminator());
     return facts;
@@ -224,9 +224,9 @@ void crew::on_channel_end(std::size_t channel, const error& why) {
     const bool is_deleted = why.code() == reply_code::not_found && !is_away(why);
     const bool is_cancelled =
         why.code() == errc::cancelled || why.code() == errc::consumer_cancelled;
-    tell(&desk::desk::channel_ended, channel, !is_deleted && !is_cancelled);
+    tell(&scheduling::desk::channel_ended, channel, !is_deleted && !is_cancelled);
     if (is_deleted)
-        tell(&desk::desk::queue_deleted, queue);
+        tell(&scheduling::desk::queue_deleted, queue);
     if (is_unexpected)
         tell_.on_lost(queues_[queue], why);
 }

@@ -2,7 +2,7 @@
 
 #include <broker/carrier.hpp>
 #include <broker/message_id.hpp>
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 #include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
 #include <worker/bodies.hpp>
@@ -41,7 +41,7 @@ class crew {
         std::function<void(const work_queue&, const error&)> on_lost;
     };
 
-    crew(const strand& executor, desk::desk& tasks, const run_tools& tools, carrier& by,
+    crew(const strand& executor, scheduling::desk& tasks, const run_tools& tools, carrier& by,
          uuid_source& ids, work_queues& queues, handlers tell);
     crew(const crew&) = delete;
     crew& operator=(const crew&) = delete;
@@ -52,12 +52,12 @@ class crew {
     asio::awaitable<void> open(client on, std::size_t queue);
     void start();
 
-    const desk::desk& tasks() const { return desk_; }
+    const scheduling::desk& tasks() const { return desk_; }
     /// Does what the desk has ordered.
     void carry_out();
     /// Tells the desk something, and carries out what it orders then.
     template <class... Parameters, class... Arguments>
-    void tell(void (desk::desk::*what)(Parameters...), Arguments&&... arguments) {
+    void tell(void (scheduling::desk::*what)(Parameters...), Arguments&&... arguments) {
         (desk_.*what)(std::forward<Arguments>(arguments)..., clock::now());
         carry_out();
     }
@@ -87,7 +87,7 @@ class crew {
 
     /// An acknowledgement that may be sent together with others.
     struct due_ack {
-        desk::order::settle what;
+        scheduling::order::settle what;
         consumer from;
         delivery_id which;
     };
@@ -95,7 +95,7 @@ class crew {
     // what happens
     void add_intake(std::size_t channel);
     asio::awaitable<void> read(std::size_t channel);
-    desk::task_facts facts_for(const delivery& task, const work_queue& from);
+    scheduling::task_facts facts_for(const delivery& task, const work_queue& from);
     bool has_room() const {
         return desk_.options().has_commands || hand_.bytes() < taken_bytes_max;
     }
@@ -107,33 +107,33 @@ class crew {
                                        std::chrono::milliseconds at_most);
 
     // what is ordered
-    void obey(const desk::order::run& what);
-    void obey(const desk::order::terminate& what);
-    void obey(const desk::order::settle& what);
-    void obey(const desk::order::forget& what) { hand_.forget(what.delivery); }
-    void obey(const desk::order::settle_row& what);
-    void obey(const desk::order::look& what);
-    void obey(const desk::order::copy& what);
-    void obey(const desk::order::drop_copy& what) { copies_.erase(what.task); }
-    void obey(const desk::order::rest& what) { intakes_[what.channel]->pause(what.is_full); }
-    void obey(const desk::order::resume& what) {
+    void obey(const scheduling::order::run& what);
+    void obey(const scheduling::order::terminate& what);
+    void obey(const scheduling::order::settle& what);
+    void obey(const scheduling::order::forget& what) { hand_.forget(what.delivery); }
+    void obey(const scheduling::order::settle_row& what);
+    void obey(const scheduling::order::look& what);
+    void obey(const scheduling::order::copy& what);
+    void obey(const scheduling::order::drop_copy& what) { copies_.erase(what.task); }
+    void obey(const scheduling::order::rest& what) { intakes_[what.channel]->pause(what.is_full); }
+    void obey(const scheduling::order::resume& what) {
         intakes_[what.channel]->resume(what.prefetch_count);
     }
-    void obey(const desk::order::cancel& what);
-    void obey(const desk::order::lease& what);
-    void obey(const desk::order::remove& what);
-    void obey(const desk::order::tell& what) { tools_.on_event(what.what); }
-    void on_settled(const desk::order::settle& what, settle_result how);
-    void prove(const desk::order::settle& what, const consumer& from);
+    void obey(const scheduling::order::cancel& what);
+    void obey(const scheduling::order::lease& what);
+    void obey(const scheduling::order::remove& what);
+    void obey(const scheduling::order::tell& what) { tools_.on_event(what.what); }
+    void on_settled(const scheduling::order::settle& what, settle_result how);
+    void prove(const scheduling::order::settle& what, const consumer& from);
     void send_acks();
-    task_copy copy_of(const taken_task& task, const desk::order::copy& what) const;
-    asio::awaitable<void> keep(desk::order::copy what, std::uint64_t attempt, taken_task task);
+    task_copy copy_of(const taken_task& task, const scheduling::order::copy& what) const;
+    asio::awaitable<void> keep(scheduling::order::copy what, std::uint64_t attempt, taken_task task);
     asio::awaitable<void> look(std::size_t channel);
-    asio::awaitable<void> take(desk::order::lease step, taken_task task);
+    asio::awaitable<void> take(scheduling::order::lease step, taken_task task);
     asio::awaitable<void> remove(std::string queue);
 
     strand strand_;
-    desk::desk& desk_;
+    scheduling::desk& desk_;
     run_tools tools_;
     carrier& by_;
     work_queues& queues_;
@@ -144,8 +144,8 @@ class crew {
     std::vector<std::unique_ptr<intake>> intakes_;
     std::deque<wake_up> rooms_; // by channel, without a command
     hand hand_;
-    std::map<desk::delivery_number, std::shared_ptr<task_run>> runs_;
-    std::map<desk::delivery_number, std::uint64_t> copies_; // on their way: the attempt's number
+    std::map<scheduling::delivery_number, std::shared_ptr<task_run>> runs_;
+    std::map<scheduling::delivery_number, std::uint64_t> copies_; // on their way: the attempt's number
     std::uint64_t last_attempt_ = 0;
     std::vector<due_ack> acks_;
     alarm_clock alarm_;

@@ -5,11 +5,11 @@
 
 namespace taskwire::tools::worker {
 
-void crew::obey(const desk::order::settle& what) {
+void crew::obey(const scheduling::order::settle& what) {
     taken_task& task = hand_.at(what.delivery);
     consumer from = std::exchange(task.from, {});
     const delivery_id which = *task.message;
-    const bool is_ack = what.by == desk::order::settle::how::ack;
+    const bool is_ack = what.by == scheduling::order::settle::how::ack;
     if (is_ack && desk_.options().prefetch_count > 1)
         return acks_.push_back({what, std::move(from), which});
     const auto done = [this, what](settle_result how) { on_settled(what, how); };
@@ -20,29 +20,29 @@ void crew::obey(const desk::order::settle& what) {
     prove(what, from);
 }
 
-void crew::obey(const desk::order::settle_row& what) {
-    const desk::delivery_number last = what.first + what.count - 1;
+void crew::obey(const scheduling::order::settle_row& what) {
+    const scheduling::delivery_number last = what.first + what.count - 1;
     const bool is_last_enough = hand_.is_first(what.first, hand_.at(last).message->channel());
-    for (desk::delivery_number each = what.first; each <= last; ++each) {
+    for (scheduling::delivery_number each = what.first; each <= last; ++each) {
         if (each == last || !is_last_enough)
-            obey(desk::order::settle{each});
+            obey(scheduling::order::settle{each});
         hand_.forget(each);
     }
 }
 
-void crew::on_settled(const desk::order::settle& what, settle_result how) {
+void crew::on_settled(const scheduling::order::settle& what, settle_result how) {
     if (what.is_answered)
-        tell(&desk::desk::settled, what.delivery, how == settle_result::sent,
+        tell(&scheduling::desk::settled, what.delivery, how == settle_result::sent,
              how != settle_result::stale);
 }
 
 /// The request changes nothing; its answer comes later than the acknowledgement.
-void crew::prove(const desk::order::settle& what, const consumer& from) {
+void crew::prove(const scheduling::order::settle& what, const consumer& from) {
     if (!what.is_proven)
         return;
     from.request(spec::basic::qos{.prefetch_count = 1},
                  [this, from, number = what.delivery](const auto& fault, const auto&) {
-                     tell(&desk::desk::proven, number, !fault);
+                     tell(&scheduling::desk::proven, number, !fault);
                  });
 }
 
@@ -59,7 +59,7 @@ void crew::send_acks() {
     while (!left.empty()) {
         const due_ack last = left.back();
         const bool is_one_enough = hand_.is_first(last.what.delivery, last.which.channel);
-        std::vector<desk::order::settle> sent;
+        std::vector<scheduling::order::settle> sent;
         const auto others = std::remove_if(is_one_enough ? left.begin() : left.end() - 1,
                                            left.end(), [&](const due_ack& each) {
                                                if (each.which.channel == last.which.channel)

@@ -35,13 +35,13 @@ void crew::carry_out() {
     if (std::exchange(is_busy_, true))
         return;
     while (const auto next = desk_.poll()) {
-        if (tools_.say.verbosity() > 1 && !std::holds_alternative<desk::order::tell>(*next))
+        if (tools_.say.verbosity() > 1 && !std::holds_alternative<scheduling::order::tell>(*next))
             tools_.say.trace(describe(*next));
         std::visit([this](const auto& what) { obey(what); }, *next);
     }
     is_busy_ = false;
     send_acks();
-    alarm_.ring_by(desk_.deadline(), [this] { tell(&desk::desk::on_deadline); });
+    alarm_.ring_by(desk_.deadline(), [this] { tell(&scheduling::desk::on_deadline); });
     changed_.now();
     for (wake_up& each : rooms_)
         each.now();
@@ -49,15 +49,15 @@ void crew::carry_out() {
         tell_.on_idle();
 }
 
-void crew::obey(const desk::order::run& what) {
+void crew::obey(const scheduling::order::run& what) {
     const taken_task& task = hand_.at(what.task);
     if (tools_.options.command.empty()) {
         if (hand_.bytes() - task.message->size() >= taken_bytes_max)
-            return desk_.ended(what.task, {.what = desk::verdict::not_now}, clock::now());
+            return desk_.ended(what.task, {.what = scheduling::verdict::not_now}, clock::now());
         return bodies_.write(what.task, task.message);
     }
     const auto run = std::make_shared<task_run>(
-        strand_, tools_, [this, number = what.task](desk::run_result how) {
+        strand_, tools_, [this, number = what.task](scheduling::run_result how) {
             runs_.erase(number);
             desk_.ended(number, std::move(how), clock::now());
             carry_out();
@@ -66,14 +66,14 @@ void crew::obey(const desk::order::run& what) {
     run->start(what, hand_);
 }
 
-void crew::obey(const desk::order::terminate& what) {
+void crew::obey(const scheduling::order::terminate& what) {
     if (const auto found = runs_.find(what.task); found != runs_.end())
         return std::shared_ptr(found->second)->terminate();
     bodies_.forget(what.task);
     desk_.ended(what.task, {}, clock::now());
 }
 
-void crew::obey(const desk::order::look& what) {
+void crew::obey(const scheduling::order::look& what) {
     asio::co_spawn(strand_, look(what.channel), escalate);
 }
 
@@ -84,24 +84,24 @@ asio::awaitable<void> crew::look(std::size_t channel) {
     } catch (const error&) { // read() notices the end of the channel
         is_empty = false;
     }
-    tell(&desk::desk::looked, channel, is_empty);
+    tell(&scheduling::desk::looked, channel, is_empty);
 }
 
-void crew::obey(const desk::order::cancel& /*what*/) {
+void crew::obey(const scheduling::order::cancel& /*what*/) {
     for (const auto& each : intakes_)
         each->cancel();
 }
 
 // --- copies
 
-task_copy crew::copy_of(const taken_task& task, const desk::order::copy& what) const {
+task_copy crew::copy_of(const taken_task& task, const scheduling::order::copy& what) const {
     const delivery& original = *task.message;
     if (!what.failure) {
         const requeue_note note{
             .lost_runs = what.lost_runs, .ran_for = what.ran_for, .origin = origin_of(original)};
         return {original.properties(), note, task.id, by_.login()};
     }
-    const desk::run_result& result = *what.failure;
+    const scheduling::run_result& result = *what.failure;
     const failure_note note{.attempt = attempt_of(original.properties()),
                             .error = result.error,
                             .exit_status = result.exit_status,
@@ -116,12 +116,12 @@ task_copy crew::copy_of(const taken_task& task, const desk::order::copy& what) c
     return {original.properties(), note, task.id, by_.login()};
 }
 
-void crew::obey(const desk::order::copy& what) {
+void crew::obey(const scheduling::order::copy& what) {
     copies_.insert_or_assign(what.task, ++last_attempt_);
     asio::co_spawn(strand_, keep(what, last_attempt_, hand_.at(what.task)), escalate);
 }
 
-asio::awaitable<void> crew::keep(desk::order::copy what, std::uint64_t attempt, taken_task task) {
+asio::awaitable<void> crew::keep(scheduling::order::copy what, std::uint64_t attempt, taken_task task) {
     task.from = {}; // its channel may close meanwhile
     task_copy copy = copy_of(task, what);
     copy.note_delay(what.delay);
@@ -131,31 +131,31 @@ asio::awaitable<void> crew::keep(desk::order::copy what, std::uint64_t attempt, 
     if (found == copies_.end() || found->second != attempt)
         co_return; // nobody waits for it any longer
     copies_.erase(found);
-    tell(&desk::desk::copied, what.task, result);
+    tell(&scheduling::desk::copied, what.task, result);
 }
 
 // --- leases
 
-void crew::obey(const desk::order::lease& what) {
+void crew::obey(const scheduling::order::lease& what) {
     asio::co_spawn(strand_, take(what, hand_.at(what.task)), escalate);
 }
 
-asio::awaitable<void> crew::take(desk::order::lease step, taken_task task) {
-    const desk::lease_answer answer =
+asio::awaitable<void> crew::take(scheduling::order::lease step, taken_task task) {
+    const scheduling::lease_answer answer =
         co_await queues_[task.queue].leases.take(step, task.message, task.id);
-    tell(&desk::desk::leased, step.lease, answer);
+    tell(&scheduling::desk::leased, step.lease, answer);
 }
 
-void crew::obey(const desk::order::remove& what) {
+void crew::obey(const scheduling::order::remove& what) {
     asio::co_spawn(strand_, remove(what.queue), escalate);
 }
 
 asio::awaitable<void> crew::remove(std::string queue) {
     const auto fault = co_await queues_.front().leases.remove(queue); // of any queue
-    const auto how = !fault                                        ? desk::removal::done
-                     : fault->code() == reply_code::access_refused ? desk::removal::refused
-                                                                   : desk::removal::failed;
-    tell(&desk::desk::removed, queue, how, std::string(fault ? fault->what() : ""));
+    const auto how = !fault                                        ? scheduling::removal::done
+                     : fault->code() == reply_code::access_refused ? scheduling::removal::refused
+                                                                   : scheduling::removal::failed;
+    tell(&scheduling::desk::removed, queue, how, std::string(fault ? fault->what() : ""));
 }
 
 } // namespace taskwire::tools::worker

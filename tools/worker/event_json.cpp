@@ -79,7 +79,7 @@ constexpr auto event_names = std::to_array<std::string_view>({"over",
                                                               "breaker_opened",
                                                               "breaker_closed"});
 static_assert(event_names.size() ==
-              static_cast<std::size_t>(desk::task_event::kind::breaker_closed) + 1);
+              static_cast<std::size_t>(scheduling::task_event::kind::breaker_closed) + 1);
 
 } // namespace
 
@@ -87,9 +87,9 @@ std::string message_json(std::string_view level, std::string_view text, std::str
     return log_record(level, "message").text("message", text).text("remedy", remedy).line();
 }
 
-std::string event_json(const desk::task_event& what, const event_line& line, std::string_view queue,
+std::string event_json(const scheduling::task_event& what, const event_line& line, std::string_view queue,
                        int verbosity) {
-    using enum desk::task_event::kind;
+    using enum scheduling::task_event::kind;
     constexpr std::array<std::string_view, 5> level_names{"", "debug", "info", "warning", "error"};
     const bool is_over = what.what == over;
     const bool is_printed = what.what == printed;
@@ -108,7 +108,7 @@ std::string event_json(const desk::task_event& what, const event_line& line, std
         .number("exit", what.exit_status.value_or(0), what.exit_status.has_value())
         .text(is_printed ? "message" : "error", what.error)
         .text("outcome",
-              is_over ? desk::task_fate_names[static_cast<std::size_t>(what.end.fate)] : "")
+              is_over ? scheduling::task_fate_names[static_cast<std::size_t>(what.end.fate)] : "")
         .number("duration_ms", what.end.wall_time.count(), is_over)
         .number("retry_in_ms", what.time.count(), what.what == retried)
         .text("message", line.text)

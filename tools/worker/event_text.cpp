@@ -15,7 +15,7 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-using kind = desk::task_event::kind;
+using kind = scheduling::task_event::kind;
 
 constexpr std::size_t named_task_count_max = 5;
 
@@ -24,7 +24,7 @@ std::string name_of(int signal) {
     return name != nullptr ? name : fmt::format("signal {}", signal);
 }
 
-event_line describe_failure(const desk::task_event& what, const event_context& where) {
+event_line describe_failure(const scheduling::task_event& what, const event_context& where) {
     const std::string problem = fmt::format("task {} failed: {}", what.task, what.error);
     switch (what.what) {
     case kind::retried:
@@ -42,7 +42,7 @@ event_line describe_failure(const desk::task_event& what, const event_context& w
     }
 }
 
-event_line describe_long_run(const desk::task_event& what, const event_context& where) {
+event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
     const std::string problem =
         fmt::format("task {} has run for {}; the broker takes it back after {}", what.task,
                     format_duration(what.time), format_duration(where.ack_deadline));
@@ -53,7 +53,7 @@ event_line describe_long_run(const desk::task_event& what, const event_context& 
                              "keep it")};
 }
 
-event_line describe_lease(const desk::task_event& what) {
+event_line describe_lease(const scheduling::task_event& what) {
     switch (what.what) {
     case kind::lease_held:
         return {event_level::detail, fmt::format("a long task is kept in '{}'", what.queue)};
@@ -74,7 +74,7 @@ event_line describe_lease(const desk::task_event& what) {
 }
 
 /// Deliveries that come again, or will.
-event_line describe_return(const desk::task_event& what) {
+event_line describe_return(const scheduling::task_event& what) {
     switch (what.what) {
     case kind::runs_lost:
         return {event_level::detail,
@@ -104,7 +104,7 @@ event_line describe_return(const desk::task_event& what) {
 
 } // namespace
 
-event_line describe(const desk::task_event& what, const event_context& where) {
+event_line describe(const scheduling::task_event& what, const event_context& where) {
     switch (what.what) {
     case kind::over:
     case kind::written:
@@ -181,9 +181,9 @@ std::string describe_tasks(const std::vector<std::string>& ids) {
         ids.size() > named ? ", …" : "");
 }
 
-event_line describe(const desk::shift_event& what, const worker_options& options,
+event_line describe(const scheduling::shift_event& what, const worker_options& options,
                     std::string_view hosts) {
-    using end = desk::shift_event::kind;
+    using end = scheduling::shift_event::kind;
     const std::string running = options.command.empty() ? "" : describe_tasks(what.running);
     switch (what.what) {
     case end::idle_for_long:
@@ -221,76 +221,76 @@ event_line describe(const desk::shift_event& what, const worker_options& options
 
 namespace {
 
-std::string text_of(const desk::order::run& what) {
+std::string text_of(const scheduling::order::run& what) {
     return fmt::format("run {} in slot {}", what.task, what.slot + 1);
 }
 
-std::string text_of(const desk::order::terminate& what) {
+std::string text_of(const scheduling::order::terminate& what) {
     return fmt::format("terminate {}", what.task);
 }
 
-std::string text_of(const desk::order::settle& what) {
-    const bool is_ack = what.by == desk::order::settle::how::ack;
+std::string text_of(const scheduling::order::settle& what) {
+    const bool is_ack = what.by == scheduling::order::settle::how::ack;
     return fmt::format("{} {}", is_ack ? "acknowledge" : "requeue", what.delivery);
 }
 
-std::string text_of(const desk::order::settle_row& what) {
+std::string text_of(const scheduling::order::settle_row& what) {
     return fmt::format("acknowledge {} to {}", what.first, what.first + what.count - 1);
 }
 
-std::string text_of(const desk::order::look& what) {
+std::string text_of(const scheduling::order::look& what) {
     return fmt::format("ask on channel {} whether its queue is empty", what.channel + 1);
 }
 
-std::string text_of(const desk::order::forget& what) {
+std::string text_of(const scheduling::order::forget& what) {
     return fmt::format("forget {}", what.delivery);
 }
 
-std::string text_of(const desk::order::copy& what) {
+std::string text_of(const scheduling::order::copy& what) {
     switch (what.to) {
-    case desk::order::copy_place::rung:
+    case scheduling::order::copy_place::rung:
         return fmt::format("copy {} to the rung of {}", what.task, format_duration(what.rung));
-    case desk::order::copy_place::failed_queue:
+    case scheduling::order::copy_place::failed_queue:
         return fmt::format("copy {} to the failed queue", what.task);
-    case desk::order::copy_place::own_queue:
+    case scheduling::order::copy_place::own_queue:
         break;
     }
     return fmt::format("copy {} to the end of its queue", what.task);
 }
 
-std::string text_of(const desk::order::drop_copy& what) {
+std::string text_of(const scheduling::order::drop_copy& what) {
     return fmt::format("await the copy of {} no longer", what.task);
 }
 
-std::string text_of(const desk::order::rest& what) {
+std::string text_of(const scheduling::order::rest& what) {
     return fmt::format("rest channel {}", what.channel + 1);
 }
 
-std::string text_of(const desk::order::resume& what) {
+std::string text_of(const scheduling::order::resume& what) {
     return fmt::format("resume channel {}", what.channel + 1);
 }
 
-std::string text_of(const desk::order::cancel& /*what*/) {
+std::string text_of(const scheduling::order::cancel& /*what*/) {
     return "take no more tasks";
 }
 
-std::string text_of(const desk::order::lease& what) {
+std::string text_of(const scheduling::order::lease& what) {
     constexpr std::array<std::string_view, 4> steps{"declare", "publish", "take the oldest",
                                                     "remove"};
     return fmt::format("lease {}: {}", what.lease, steps[static_cast<std::size_t>(what.what)]);
 }
 
-std::string text_of(const desk::order::remove& what) {
+std::string text_of(const scheduling::order::remove& what) {
     return fmt::format("delete queue '{}'", what.queue);
 }
 
-std::string text_of(const desk::order::tell& /*what*/) {
+std::string text_of(const scheduling::order::tell& /*what*/) {
     return {};
 }
 
 } // namespace
 
-std::string describe(const desk::any_order& what) {
+std::string describe(const scheduling::any_order& what) {
     return std::visit([](const auto& each) { return text_of(each); }, what);
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <desk/order.hpp>
-#include <desk/shift.hpp>
-#include <desk/task_event.hpp>
+#include <scheduler/order.hpp>
+#include <scheduler/shift.hpp>
+#include <scheduler/task_event.hpp>
 #include <worker/options.hpp>
 
 #include <chrono>
@@ -26,16 +26,16 @@ struct event_context {
 };
 
 /// The line that tells people of an event.
-event_line describe(const desk::task_event& what, const event_context& where);
+event_line describe(const scheduling::task_event& what, const event_context& where);
 
 /// The same for the end of a worker that is connected to `hosts`.
-event_line describe(const desk::shift_event& what, const worker_options& options,
+event_line describe(const scheduling::shift_event& what, const worker_options& options,
                     std::string_view hosts);
 
 /// "2 tasks (a, b)"; "" if there are none.
 std::string describe_tasks(const std::vector<std::string>& ids);
 
 /// An order in a few words, for -vv; "" for an event. Numbers name deliveries.
-std::string describe(const desk::any_order& what);
+std::string describe(const scheduling::any_order& what);
 
 } // namespace taskwire::tools::worker

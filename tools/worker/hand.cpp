@@ -5,7 +5,7 @@
 
 namespace taskwire::tools::worker {
 
-taken_task* hand::find(desk::delivery_number number) {
+taken_task* hand::find(scheduling::delivery_number number) {
     if (tasks_.empty() || number > tasks_.back().number)
         return nullptr;
     taken_task& found = number == tasks_.front().number
@@ -14,14 +14,14 @@ taken_task* hand::find(desk::delivery_number number) {
     return found.number == number && found.message ? &found : nullptr;
 }
 
-taken_task& hand::at(desk::delivery_number number) {
+taken_task& hand::at(scheduling::delivery_number number) {
     taken_task* const found = find(number);
     if (found == nullptr)
         throw std::out_of_range("the desk names a delivery that it has forgotten");
     return *found;
 }
 
-void hand::forget(desk::delivery_number number) {
+void hand::forget(scheduling::delivery_number number) {
     taken_task* const found = find(number);
     if (found == nullptr)
         return;
@@ -34,7 +34,7 @@ void hand::forget(desk::delivery_number number) {
         gap_count_ -= std::erase_if(tasks_, [](const taken_task& each) { return !each.message; });
 }
 
-bool hand::is_first(desk::delivery_number number, proto::channel_id of) const {
+bool hand::is_first(scheduling::delivery_number number, proto::channel_id of) const {
     for (auto each = tasks_.begin(); each != tasks_.end() && each->number < number; ++each)
         if (each->from && each->message->channel() == of)
             return false;

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/task_facts.hpp>
+#include <scheduler/task_facts.hpp>
 
 #include <taskwire/consumer.hpp>
 
@@ -12,7 +12,7 @@
 namespace taskwire::tools::worker {
 
 struct taken_task {
-    desk::delivery_number number = 0;
+    scheduling::delivery_number number = 0;
     std::size_t queue = 0;
     consumer from; // until it is settled
     std::shared_ptr<const delivery> message;
@@ -31,16 +31,16 @@ class hand {
         return tasks_.emplace_back(std::move(task));
     }
     /// *Errors*: throws std::out_of_range.
-    taken_task& at(desk::delivery_number number);
+    taken_task& at(scheduling::delivery_number number);
     /// Does nothing if it is not here.
-    void forget(desk::delivery_number number);
+    void forget(scheduling::delivery_number number);
 
     /// True if the channel has no earlier delivery that is unsettled.
-    bool is_first(desk::delivery_number number, proto::channel_id of) const;
+    bool is_first(scheduling::delivery_number number, proto::channel_id of) const;
     std::size_t bytes() const { return bytes_; }
 
   private:
-    taken_task* find(desk::delivery_number number);
+    taken_task* find(scheduling::delivery_number number);
 
     std::deque<taken_task> tasks_; // one without a message is a gap
     std::size_t gap_count_ = 0;

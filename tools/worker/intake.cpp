@@ -50,17 +50,17 @@ asio::awaitable<void> intake::open(client on) {
 
 /// "At rest" means that no delivery is on its way here, and none will be until resume().
 void intake::become(state next) {
-    const desk::channel_phase before = phase();
+    const scheduling::channel_phase before = phase();
     life_.become(next);
     awaits_quiet_ = false;
     if (phase() != before)
         tell_.on_phase(phase());
 }
 
-desk::channel_phase intake::phase() const {
-    return is_at_rest() ? desk::channel_phase::at_rest
-           : is_open()  ? desk::channel_phase::consuming
-                        : desk::channel_phase::changing;
+scheduling::channel_phase intake::phase() const {
+    return is_at_rest() ? scheduling::channel_phase::at_rest
+           : is_open()  ? scheduling::channel_phase::consuming
+                        : scheduling::channel_phase::changing;
 }
 
 asio::awaitable<void> intake::consume() {

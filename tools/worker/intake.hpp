@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/channels.hpp>
+#include <scheduler/channels.hpp>
 #include <io/wake_up.hpp>
 #include <worker/work_queue.hpp>
 
@@ -29,7 +29,7 @@ class intake {
         /// The queue is away; the intake goes on asking for it.
         std::function<void(const error&)> on_away;
         std::function<void()> on_back; // the queue, after on_away
-        std::function<void(desk::channel_phase)> on_phase;
+        std::function<void(scheduling::channel_phase)> on_phase;
         /// How many tasks were put back into the queue until now; nothing while one is on its way
         /// there. Called only after pause(), which must be called again when all are back.
         std::function<std::optional<std::uint64_t>()> returned_count = {};
@@ -78,7 +78,7 @@ class intake {
     using state = proto::subscription::state;
 
     void become(state next);
-    desk::channel_phase phase() const;
+    scheduling::channel_phase phase() const;
     asio::awaitable<void> consume();
     void aim_for(aim next);
     void cancel_consumer();

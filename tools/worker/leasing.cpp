@@ -11,10 +11,10 @@
 
 namespace taskwire::tools::worker {
 
-asio::awaitable<desk::lease_answer>
-leasing::take(desk::order::lease step, std::shared_ptr<const delivery> task, std::string id) {
-    using what = desk::order::lease::step;
-    desk::lease_answer answer;
+asio::awaitable<scheduling::lease_answer>
+leasing::take(scheduling::order::lease step, std::shared_ptr<const delivery> task, std::string id) {
+    using what = scheduling::order::lease::step;
+    scheduling::lease_answer answer;
     std::string problem;
     try {
         switch (step.what) {
@@ -48,13 +48,13 @@ leasing::take(desk::order::lease step, std::shared_ptr<const delivery> task, std
 }
 
 /// The name is known also when the broker does not answer: the queue may be there.
-asio::awaitable<void> leasing::declare(desk::lease_answer& answer) {
+asio::awaitable<void> leasing::declare(scheduling::lease_answer& answer) {
     const planned_queue plan = plan_lease(queue_, ids_.next(), time_);
     answer.queue = plan.name();
     co_await tools::declare(by_, plan);
 }
 
-asio::awaitable<bool> leasing::publish(const desk::order::lease& step, const delivery& task,
+asio::awaitable<bool> leasing::publish(const scheduling::order::lease& step, const delivery& task,
                                        const std::string& id) {
     const requeue_note note{
         .lost_runs = step.lost_runs, .ran_for = step.ran_for, .origin = origin_of(task)};
@@ -68,7 +68,7 @@ asio::awaitable<bool> leasing::publish(const desk::order::lease& step, const del
 }
 
 /// Takes the copy out of the queue if it is the last turn's.
-asio::awaitable<std::optional<std::uint64_t>> leasing::take_oldest(const desk::order::lease& step) {
+asio::awaitable<std::optional<std::uint64_t>> leasing::take_oldest(const scheduling::order::lease& step) {
     const std::function<bool(const delivery&)> takes = [turn = step.turn](const delivery& copy) {
         return lease_turn_of(copy) <= turn;
     };

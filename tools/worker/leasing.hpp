@@ -3,7 +3,7 @@
 #include <broker/carrier.hpp>
 #include <broker/message_id.hpp>
 #include <console/reporter.hpp>
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 #include <worker/task_copy.hpp>
 
 #include <taskwire/message.hpp>
@@ -26,16 +26,16 @@ class leasing {
         : by_(by), ids_(ids), queue_(std::move(queue)), time_(time), say_(say) {}
 
     /// `task` and `id` are what it is about.
-    asio::awaitable<desk::lease_answer> take(desk::order::lease step,
+    asio::awaitable<scheduling::lease_answer> take(scheduling::order::lease step,
                                              std::shared_ptr<const delivery> task, std::string id);
     /// Deletes the queue of a lease with what is in it. Returns nothing if that is done.
     asio::awaitable<std::optional<error>> remove(std::string queue);
 
   private:
-    asio::awaitable<void> declare(desk::lease_answer& answer);
-    asio::awaitable<bool> publish(const desk::order::lease& step, const delivery& task,
+    asio::awaitable<void> declare(scheduling::lease_answer& answer);
+    asio::awaitable<bool> publish(const scheduling::order::lease& step, const delivery& task,
                                   const std::string& id);
-    asio::awaitable<std::optional<std::uint64_t>> take_oldest(const desk::order::lease& step);
+    asio::awaitable<std::optional<std::uint64_t>> take_oldest(const scheduling::order::lease& step);
     void tell(const std::string& queue, const std::string& problem);
 
     carrier& by_;

@@ -90,18 +90,18 @@ void lookout::stop() {
 
 // --- for people
 
-void lookout::on_event(const desk::task_event& what) {
+void lookout::on_event(const scheduling::task_event& what) {
     metrics_.on_event(what);
-    if (what.what == desk::task_event::kind::over || what.what == desk::task_event::kind::delayed)
+    if (what.what == scheduling::task_event::kind::over || what.what == scheduling::task_event::kind::delayed)
         stuck_since_.reset();
-    if (what.what == desk::task_event::kind::written)
+    if (what.what == scheduling::task_event::kind::written)
         return counts_.add_written(what.count, clock::now());
-    if (what.what == desk::task_event::kind::over)
+    if (what.what == scheduling::task_event::kind::over)
         counts_.add(what.end, clock::now());
     log(what);
 }
 
-void lookout::log(const desk::task_event& what) {
+void lookout::log(const scheduling::task_event& what) {
     const queue_choice& queue = options_.queues[what.from.value_or(0)];
     const event_line line = describe(what, {queue.failed, options_.ack_deadline});
     if (options_.logs_json) {
@@ -159,7 +159,7 @@ void lookout::summarize(std::uint64_t written) {
         return say_.plain(line);
     }
     worker_summary summary = counts_.summarize(now, options_.jobs);
-    if (options_.queues.size() == 1 && options_.retries.at_end == desk::next_step::keep)
+    if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::next_step::keep)
         summary.failed_queue = options_.queues.front().failed;
     if (crew_.tasks().is_paused())
         say_.warning("ended while every task failed; see why before you start it again");

@@ -31,7 +31,7 @@ class lookout {
 
     /// The broker has registered the consumers.
     void on_working();
-    void on_event(const desk::task_event& what);
+    void on_event(const scheduling::task_event& what);
     void say(const event_line& line, const std::string& remedy = {});
     void on_reconnected() { metrics_.on_reconnected(); }
     void on_draining();
@@ -46,7 +46,7 @@ class lookout {
   private:
     using clock = std::chrono::steady_clock;
 
-    void log(const desk::task_event& what);
+    void log(const scheduling::task_event& what);
     asio::awaitable<void> count_tasks();
     asio::awaitable<void> count_tasks_of(std::size_t queue);
     health::probe_obstacle probe_obstacle() const;

@@ -108,7 +108,7 @@ std::string parse_percent(std::string_view text, unsigned& out) {
     return fault;
 }
 
-option_value takes_statuses(desk::exit_statuses& out) {
+option_value takes_statuses(scheduling::exit_statuses& out) {
     std::vector<std::size_t> usual;
     for (std::size_t each = 0; each < out.size(); ++each)
         if (out[each])
@@ -154,7 +154,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
 }
 
 option_group retry_options(worker_options& out, raw_options& raw) {
-    desk::ladder& rules = out.retries;
+    scheduling::ladder& rules = out.retries;
     return {
         "Failed tasks",
         {{"--retry",
@@ -269,7 +269,7 @@ void warn_of_placeholder(const std::string& shell_line, worker_options& options)
 
 void name_failed_queues(worker_options& options, std::string choice) {
     if (choice == "drop" || choice == "stop") {
-        options.retries.at_end = choice == "drop" ? desk::next_step::drop : desk::next_step::stop;
+        options.retries.at_end = choice == "drop" ? scheduling::next_step::drop : scheduling::next_step::stop;
         choice.clear();
     }
     for (queue_choice& each : options.queues) {
@@ -332,7 +332,7 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
 }
 
 /// `70-79`, or one alone.
-std::string parse_status_range(std::string_view text, desk::exit_statuses& out) {
+std::string parse_status_range(std::string_view text, scheduling::exit_statuses& out) {
     const std::size_t dash = std::min(text.find('-'), text.size());
     std::uint64_t first = 0;
     std::string fault = parse_number(text.substr(0, dash), {0, 255}, first);
@@ -346,8 +346,8 @@ std::string parse_status_range(std::string_view text, desk::exit_statuses& out) 
 
 } // namespace
 
-std::string parse_exit_statuses(const std::string& text, desk::exit_statuses& out) {
-    desk::exit_statuses found;
+std::string parse_exit_statuses(const std::string& text, scheduling::exit_statuses& out) {
+    scheduling::exit_statuses found;
     std::string_view rest = text;
     while (text != "none") {
         const std::size_t comma = std::min(rest.find(','), rest.size());

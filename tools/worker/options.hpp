@@ -1,8 +1,8 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
-#include <desk/ladder.hpp>
-#include <desk/pace.hpp>
+#include <scheduler/ladder.hpp>
+#include <scheduler/pace.hpp>
 #include <health/address.hpp>
 #include <worker/output_shape.hpp>
 
@@ -40,8 +40,8 @@ struct worker_options {
     std::chrono::milliseconds kill_after{10'000};
     std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
-    desk::exit_statuses stop_codes = desk::exit_statuses{}.set(99);
-    desk::ladder retries;
+    scheduling::exit_statuses stop_codes = scheduling::exit_statuses{}.set(99);
+    scheduling::ladder retries;
     std::uint64_t failure_count_max = 20;                // --breaker; 0: none
     bool is_breaker_explicit = false;                    // --breaker was given
     bool kills_on_lost = false;                          // --on-lost kill
@@ -58,7 +58,7 @@ struct worker_options {
     bool final_newline = false; // the command gets one where the body has none
 
     bool is_strict = false;
-    desk::rate_limit rate;
+    scheduling::rate_limit rate;
     std::optional<std::uint16_t> batch_size;
     std::chrono::milliseconds batch_wait{200};
 
@@ -80,7 +80,7 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
 
 /// Parses exit statuses: `99` or `1,3,70-79`. Errors: returns what is wrong, "" if nothing is;
 /// `out` is then assigned.
-std::string parse_exit_statuses(const std::string& text, desk::exit_statuses& out);
+std::string parse_exit_statuses(const std::string& text, scheduling::exit_statuses& out);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

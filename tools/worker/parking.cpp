@@ -10,7 +10,7 @@
 
 namespace taskwire::tools::worker {
 
-using desk::copy_result;
+using scheduling::copy_result;
 
 parking::parking(carrier& by, parking_queues queues, reporter& say, handlers tell)
     : by_(by),
@@ -31,7 +31,7 @@ std::string parking::queue_of(const destination& where) const {
     return queues_.work;
 }
 
-asio::awaitable<copy_result> parking::keep(desk::order::copy order, task_copy copy,
+asio::awaitable<copy_result> parking::keep(scheduling::order::copy order, task_copy copy,
                                            std::string_view body) {
     destination where{std::move(order)};
     std::string queue = queue_of(where);

@@ -4,7 +4,7 @@
 #include <broker/carrier.hpp>
 #include <broker/high_priority_rungs.hpp>
 #include <console/reporter.hpp>
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 #include <worker/task_copy.hpp>
 
 #include <chrono>
@@ -45,28 +45,28 @@ class parking {
     ~parking() = default;
 
     /// One attempt.
-    asio::awaitable<desk::copy_result> keep(desk::order::copy order, task_copy copy,
+    asio::awaitable<scheduling::copy_result> keep(scheduling::order::copy order, task_copy copy,
                                             std::string_view body);
 
     /// Asks whether the user may publish, by a message that goes to no queue. If not, it says so.
     asio::awaitable<void> check_permission();
 
   private:
-    using place = desk::order::copy_place;
+    using place = scheduling::order::copy_place;
 
     /// The desk names a rung by its time; which of the two it is depends on the task.
-    struct destination : desk::order::copy {
+    struct destination : scheduling::order::copy {
         rung_priority priority = rung_priority::normal;
     };
 
     std::string queue_of(const destination& where) const;
     asio::awaitable<bool> declare_once(destination where);
     asio::awaitable<std::string> declare_rung(std::chrono::milliseconds time);
-    desk::copy_result judge(const destination& where, const publish_outcome& outcome);
-    desk::copy_result judge_return(const destination& where);
-    desk::copy_result judge_oversized(const destination& where);
+    scheduling::copy_result judge(const destination& where, const publish_outcome& outcome);
+    scheduling::copy_result judge_return(const destination& where);
+    scheduling::copy_result judge_oversized(const destination& where);
     advice_context context(const std::string& queue) const;
-    desk::copy_result refuse(const advice& what);
+    scheduling::copy_result refuse(const advice& what);
     void tell(const destination& where, const std::string& problem);
 
     carrier& by_;

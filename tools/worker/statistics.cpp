@@ -4,8 +4,8 @@
 
 namespace taskwire::tools::worker {
 
-void statistics::add(const desk::task_end& end, clock::time_point now) {
-    using desk::task_fate;
+void statistics::add(const scheduling::task_end& end, clock::time_point now) {
+    using scheduling::task_fate;
     switch (end.fate) {
     case task_fate::done:
         ++done_;

@@ -3,7 +3,7 @@
 #include <console/duration_histogram.hpp>
 #include <console/rate_meter.hpp>
 #include <console/summary.hpp>
-#include <desk/task_event.hpp>
+#include <scheduler/task_event.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -20,7 +20,7 @@ class statistics {
 
     explicit statistics(clock::time_point now) : began_at_(now), rate_(now) {}
 
-    void add(const desk::task_end& end, clock::time_point now);
+    void add(const scheduling::task_end& end, clock::time_point now);
     void add_written(std::uint64_t count, clock::time_point now) {
         done_ += count;
         rate_.add(count, now);

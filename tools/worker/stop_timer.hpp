@@ -28,7 +28,7 @@ struct stop_progress {
     std::uint64_t stdout_bytes = 0; // written so far
 };
 
-/// Decides when a stop is overdue. It deliberately shares no code and no state with desk::shift,
+/// Decides when a stop is overdue. It deliberately shares no code and no state with scheduling::shift,
 /// whose bugs it has to catch. Its time starts with the stop. *Thread safety*: none.
 class stop_timer {
   public:

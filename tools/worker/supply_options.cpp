@@ -181,15 +181,15 @@ void complete_supply(const raw_supply& raw, worker_options& options) {
             throw usage_error("--burst needs a --rate");
         return;
     }
-    const auto soon = std::max<std::int64_t>(desk::pace::lead / options.rate.interval, 1);
+    const auto soon = std::max<std::int64_t>(scheduling::pace::lead / options.rate.interval, 1);
     options.rate.burst = raw.burst ? *raw.burst : soon;
     // More bodies would only wait here.
     options.prefetch_count =
         static_cast<std::uint16_t>(std::min<std::int64_t>(options.prefetch_count, soon));
 }
 
-desk::desk_options make_desk_options(const worker_options& from) {
-    desk::desk_options result{.has_commands = !from.command.empty(),
+scheduling::desk_options make_desk_options(const worker_options& from) {
+    scheduling::desk_options result{.has_commands = !from.command.empty(),
                               .retries = from.retries,
                               .failure_count_max = from.failure_count_max,
                               .ack_deadline = from.ack_deadline,
@@ -203,7 +203,7 @@ desk::desk_options make_desk_options(const worker_options& from) {
                               .rate = from.rate,
                               .batch_wait = from.batch_wait};
     result.counts_every_failure =
-        from.is_breaker_explicit || from.retries.at_end == desk::next_step::drop;
+        from.is_breaker_explicit || from.retries.at_end == scheduling::next_step::drop;
     result.task_count_max = from.task_count_max.value_or(result.task_count_max);
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
@@ -219,7 +219,7 @@ desk::desk_options make_desk_options(const worker_options& from) {
     return result;
 }
 
-desk::shift_options make_shift_options(const worker_options& from) {
+scheduling::shift_options make_shift_options(const worker_options& from) {
     return {.ends_when_empty = from.exit_when_empty,
             .idle_time_max = from.exit_when_idle,
             .time_max = from.time_max,

@@ -1,8 +1,8 @@
 #pragma once
 
 #include <cli/command_line.hpp>
-#include <desk/desk_options.hpp>
-#include <desk/shift.hpp>
+#include <scheduler/desk_options.hpp>
+#include <scheduler/shift.hpp>
 #include <worker/options.hpp>
 
 #include <string>
@@ -28,7 +28,7 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
 /// Checks them against all other options. *Errors*: throws usage_error.
 void complete_supply(const raw_supply& raw, worker_options& options);
 
-desk::desk_options make_desk_options(const worker_options& from);
-desk::shift_options make_shift_options(const worker_options& from);
+scheduling::desk_options make_desk_options(const worker_options& from);
+scheduling::shift_options make_shift_options(const worker_options& from);
 
 } // namespace taskwire::tools::worker

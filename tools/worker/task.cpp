@@ -2,7 +2,7 @@
 
 #include <broker/queue_plan.hpp>
 #include <broker/table_json.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <algorithm>
 #include <charconv>
@@ -91,9 +91,9 @@ std::uint64_t attempt_of(const spec::basic::properties& properties) {
     return count_in(properties.headers.value_or(table_view{}), "task-attempt") + 1;
 }
 
-desk::lost_run_marks lost_run_marks_of(const delivery& task) {
+scheduling::lost_run_marks lost_run_marks_of(const delivery& task) {
     const table_view headers = task.headers();
-    desk::lost_run_marks told{.is_redelivered = task.redelivered(),
+    scheduling::lost_run_marks told{.is_redelivered = task.redelivered(),
                               .noted = count_in(headers, "task-crashes"),
                               .counted = count_lost_runs(task)};
     if (!lease_of(task).empty())
@@ -125,7 +125,7 @@ task_origin origin_of(const delivery& task) {
     return {std::string(task.exchange()), std::string(task.routing_key())};
 }
 
-desk::task_identity identify(const delivery& task) {
+scheduling::task_identity identify(const delivery& task) {
     const auto properties = task.properties();
     return {std::string(message_id_of(properties).value_or("")), properties.timestamp,
             task.body().size(), std::hash<std::string_view>{}(task.body()), attempt_of(properties)};
@@ -146,9 +146,9 @@ bool is_plain(const delivery& task) {
     return !task.redelivered() && !has_task_header(task);
 }
 
-desk::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,
+scheduling::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,
                           bool must_be_known) {
-    desk::task_facts result;
+    scheduling::task_facts result;
     if (!must_be_known && is_plain(task))
         return result;
     result.id = message_id_of(task.properties()).value_or(id);

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 #include <worker/task_copy.hpp>
 #include <worker/task_info.hpp>
 
@@ -29,7 +29,7 @@ std::uint64_t attempt_of(const spec::basic::properties& properties);
 /// What the delivery tells of the task's lost runs. A quorum queue counts them in
 /// "x-delivery-count" and "x-acquired-count"; a copy of the task begins at 0 again, and carries the
 /// earlier ones in "task-crashes".
-desk::lost_run_marks lost_run_marks_of(const delivery& task);
+scheduling::lost_run_marks lost_run_marks_of(const delivery& task);
 
 /// True if the task may have begun to run before. A copy is a new message for the broker.
 bool is_redelivered(const delivery& task);
@@ -43,7 +43,7 @@ std::uint64_t lease_turn_of(const delivery& task);
 /// Where the task was published; a copy tells it in its headers.
 task_origin origin_of(const delivery& task);
 
-desk::task_identity identify(const delivery& task);
+scheduling::task_identity identify(const delivery& task);
 
 /// How long a task must still wait by its headers.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
@@ -53,7 +53,7 @@ bool is_plain(const delivery& task);
 
 /// What a desk has to know of it. `id` is for a task whose sender gave it none; `queue` is the work
 /// queue. Without `must_be_known` the task is not recognized when it comes again.
-desk::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,
+scheduling::task_facts facts_of(const delivery& task, const std::string& id, const std::string& queue,
                           bool must_be_known);
 
 /// The information about a delivery for its child. `id` is for a task whose sender gave it none.

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <broker/message_copy.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <chrono>
 #include <cstdint>

@@ -25,7 +25,7 @@ bool fits_batch(const delivery& task, char terminator) {
     return !task.headers_fault() && std::min(body.find(terminator), body.size()) + 1 >= body.size();
 }
 
-task_info task_run::info_of(const taken_task& task, const desk::order::run& what) const {
+task_info task_run::info_of(const taken_task& task, const scheduling::order::run& what) const {
     const worker_options& options = tools_.options;
     task_place place{.queue = options.queues[task.queue].name,
                      .slot = what.slot + 1,
@@ -38,7 +38,7 @@ task_info task_run::info_of(const taken_task& task, const desk::order::run& what
 }
 
 /// Adds the further tasks to the input and the metadata of the first; returns the input.
-std::string task_run::join_batch(const desk::order::run& what, hand& tasks,
+std::string task_run::join_batch(const scheduling::order::run& what, hand& tasks,
                                  std::string& metadata) const {
     std::string input;
     const auto add = [&input, terminator = tools_.options.terminator()](const taken_task& task) {
@@ -47,11 +47,11 @@ std::string task_run::join_batch(const desk::order::run& what, hand& tasks,
             input += terminator;
     };
     add(tasks.at(what.task));
-    for (const desk::delivery_number each : what.batch) {
+    for (const scheduling::delivery_number each : what.batch) {
         const task_info info = info_of(tasks.at(each), what);
         add(tasks.at(each));
         metadata += metadata_json(info);
-        tell(desk::task_event::kind::begun, info);
+        tell(scheduling::task_event::kind::begun, info);
     }
     return input;
 }
@@ -70,18 +70,18 @@ std::vector<std::string> task_run::variables_for(std::string_view metadata) {
     return variables;
 }
 
-void task_run::start(const desk::order::run& what, hand& tasks) {
+void task_run::start(const scheduling::order::run& what, hand& tasks) {
     const taken_task& first = tasks.at(what.task);
     const delivery& task = *first.message;
     if (const std::error_code fault = task.headers_fault()) {
-        return on_end_({.what = desk::verdict::failed,
+        return on_end_({.what = scheduling::verdict::failed,
                         .error = "unfit to be read: in its headers " + fault.message(),
                         .may_succeed = false});
     }
     const worker_options& options = tools_.options;
     queue_ = first.queue;
     info_ = info_of(first, what);
-    tell(desk::task_event::kind::begun, info_);
+    tell(scheduling::task_event::kind::begun, info_);
     std::string metadata = metadata_json(info_);
     const std::string batch = options.batch_size ? join_batch(what, tasks, metadata) : "";
     child_spec spec;
@@ -102,7 +102,7 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
     if (const std::string fault =
             substitute(options.command, options.body_placeholder, values, spec.argv);
         !fault.empty()) {
-        return on_end_({.what = desk::verdict::failed,
+        return on_end_({.what = scheduling::verdict::failed,
                         .error = "unfit as an argument: " + fault,
                         .exit_status = status_not_executable,
                         .may_succeed = false});
@@ -118,7 +118,7 @@ void task_run::start(const desk::order::run& what, hand& tasks) {
     spec.kill_after = options.kill_after;
     open_output(spec);
     spec.notice = [this](child_notice notice) {
-        tell(desk::task_event::kind::noticed, info_, describe(notice, child_.pid()));
+        tell(scheduling::task_event::kind::noticed, info_, describe(notice, child_.pid()));
     };
     spec.family = tools_.family;
     tools_.watchdog.on_command_start();
@@ -142,7 +142,7 @@ void task_run::on_child_end(const child_result& result) {
         tools_.say.warning_once("a process that a command has left behind keeps its stdout or "
                                 "stderr open; redirect them, or each such task takes longer");
     }
-    const desk::run_result how = to_run_result(result, tools_.options.stop_codes);
+    const scheduling::run_result how = to_run_result(result, tools_.options.stop_codes);
     child_ = {}; // it owns the result
     if (!logged_)
         return finish(how);
@@ -153,7 +153,7 @@ void task_run::on_child_end(const child_result& result) {
     });
 }
 
-void task_run::finish(const desk::run_result& how) {
+void task_run::finish(const scheduling::run_result& how) {
     // A stdout that fails terminates the run, also in end().
     const auto report = [weak = weak_from_this(), how] {
         if (const auto self = weak.lock())
@@ -161,8 +161,8 @@ void task_run::finish(const desk::run_result& how) {
     };
     // A terminated command can still exit with 0, but its task is not acknowledged, and its output
     // may never be written.
-    const bool awaits_output = !is_terminated_ && (how.what == desk::verdict::done ||
-                                                   how.what == desk::verdict::done_then_drain);
+    const bool awaits_output = !is_terminated_ && (how.what == scheduling::verdict::done ||
+                                                   how.what == scheduling::verdict::done_then_drain);
     const auto printed = printed_;
     printed->end();
     if (awaits_output)
@@ -170,7 +170,7 @@ void task_run::finish(const desk::run_result& how) {
     report();
 }
 
-void task_run::tell(desk::task_event::kind what, const task_info& about, std::string text) const {
+void task_run::tell(scheduling::task_event::kind what, const task_info& about, std::string text) const {
     tools_.on_event({.what = what,
                      .task = about.id,
                      .error = std::move(text),
@@ -192,7 +192,7 @@ void task_run::open_output(child_spec& spec) {
         shape_for(tools_.err_screen, std::min(held_max, redrawn_line::backlog_max / 4)));
     if (options.logs_json && options.printing != output_mode::discard) {
         const auto log_line = [this](std::string line) {
-            tell(desk::task_event::kind::printed, info_, std::move(line));
+            tell(scheduling::task_event::kind::printed, info_, std::move(line));
         };
         logged_ =
             std::make_shared<stderr_log>(strand_, tools_.say.line().buffer(), log_line, read_on);

@@ -2,7 +2,7 @@
 
 #include <console/reporter.hpp>
 #include <console/terminal.hpp>
-#include <desk/order.hpp>
+#include <scheduler/order.hpp>
 #include <process/body_file.hpp>
 #include <process/child.hpp>
 #include <worker/command_output.hpp>
@@ -32,7 +32,7 @@ struct run_tools {
     command_output& printed;
     const std::shared_ptr<descendants>& family;
     stop_watchdog& watchdog;
-    std::function<void(const desk::task_event&)> on_event;
+    std::function<void(const scheduling::task_event&)> on_event;
     terminal out_screen;
     terminal err_screen;
 };
@@ -45,7 +45,7 @@ bool fits_batch(const delivery& task, char terminator);
 /// *Thread safety*: none; everything on one strand.
 class task_run : public std::enable_shared_from_this<task_run> {
   public:
-    using end_function = std::function<void(desk::run_result)>;
+    using end_function = std::function<void(scheduling::run_result)>;
 
     task_run(const strand& executor, const run_tools& tools, end_function on_end)
         : strand_(executor), tools_(tools), on_end_(std::move(on_end)) {}
@@ -53,7 +53,7 @@ class task_run : public std::enable_shared_from_this<task_run> {
     task_run& operator=(const task_run&) = delete;
     ~task_run() = default;
 
-    void start(const desk::order::run& what, hand& tasks);
+    void start(const scheduling::order::run& what, hand& tasks);
     /// `on_end` follows when the command has exited, whether or not its output can be written.
     void terminate();
     /// Kills the command at once, and reports nothing.
@@ -62,12 +62,12 @@ class task_run : public std::enable_shared_from_this<task_run> {
   private:
     std::vector<std::string> variables_for(std::string_view metadata);
     void on_child_end(const child_result& result);
-    void finish(const desk::run_result& how);
-    task_info info_of(const taken_task& task, const desk::order::run& what) const;
-    std::string join_batch(const desk::order::run& what, hand& tasks, std::string& metadata) const;
+    void finish(const scheduling::run_result& how);
+    task_info info_of(const taken_task& task, const scheduling::order::run& what) const;
+    std::string join_batch(const scheduling::order::run& what, hand& tasks, std::string& metadata) const;
     void open_output(child_spec& spec);
     output_shape shape_for(const terminal& screen, std::size_t held_max) const;
-    void tell(desk::task_event::kind what, const task_info& about, std::string text = {}) const;
+    void tell(scheduling::task_event::kind what, const task_info& about, std::string text = {}) const;
 
     strand strand_;
     const run_tools& tools_;

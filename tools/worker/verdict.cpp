@@ -24,9 +24,9 @@ std::string describe_signal(int signal) {
 
 } // namespace
 
-using desk::verdict;
+using scheduling::verdict;
 
-verdict judge(const child_result& result, const desk::exit_statuses& stop_codes) {
+verdict judge(const child_result& result, const scheduling::exit_statuses& stop_codes) {
     switch (result.how) {
     case ending::exited:
         if (result.exit_code >= 0 && stop_codes[static_cast<std::size_t>(result.exit_code) & 0xFF])
@@ -96,8 +96,8 @@ bool died_of_stop(const child_result& result) {
 
 } // namespace
 
-desk::run_result to_run_result(const child_result& result, const desk::exit_statuses& stop_codes) {
-    desk::run_result told{.what = judge(result, stop_codes), .wall_time = result.wall_time};
+scheduling::run_result to_run_result(const child_result& result, const scheduling::exit_statuses& stop_codes) {
+    scheduling::run_result told{.what = judge(result, stop_codes), .wall_time = result.wall_time};
     if (told.what != verdict::failed) {
         told.error = describe(result);
         if (result.how == ending::exited)

@@ -1,14 +1,14 @@
 #pragma once
 
-#include <desk/exit_statuses.hpp>
-#include <desk/run_result.hpp>
+#include <scheduler/exit_statuses.hpp>
+#include <scheduler/run_result.hpp>
 #include <process/child.hpp>
 
 #include <string>
 
 namespace taskwire::tools::worker {
 
-desk::verdict judge(const child_result& result, const desk::exit_statuses& stop_codes);
+scheduling::verdict judge(const child_result& result, const scheduling::exit_statuses& stop_codes);
 
 /// What happened, without its cause: "exit status 3", "signal 9 (Killed)", "timeout after 2s".
 std::string describe(const child_result& result);
@@ -26,6 +26,6 @@ constexpr int status_not_executable = 126;
 int shell_status(const child_result& result);
 
 /// All that a desk has to know.
-desk::run_result to_run_result(const child_result& result, const desk::exit_statuses& stop_codes);
+scheduling::run_result to_run_result(const child_result& result, const scheduling::exit_statuses& stop_codes);
 
 } // namespace taskwire::tools::worker

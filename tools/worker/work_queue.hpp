@@ -2,7 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <broker/queue_plan.hpp>
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 #include <worker/leasing.hpp>
 #include <worker/options.hpp>
 #include <worker/parking.hpp>

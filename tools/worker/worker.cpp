@@ -70,7 +70,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       watchdog_(make_stop_limits(options), make_watchdog_message(options, say)),
       crew_(strand_, desk_,
             run_tools{options, say, out_, printed_, family_, watchdog_,
-                      [this](const desk::task_event& what) { on_event(what); },
+                      [this](const scheduling::task_event& what) { on_event(what); },
                       examine_terminal(STDOUT_FILENO, options.shared.color),
                       examine_terminal(STDERR_FILENO, options.shared.color)},
             carrier_, ids_, queues_, make_handlers()),

@@ -4,7 +4,7 @@
 #include <broker/connection_watch.hpp>
 #include <broker/queues.hpp>
 #include <console/reporter.hpp>
-#include <desk/shift.hpp>
+#include <scheduler/shift.hpp>
 #include <io/alarm_clock.hpp>
 #include <io/end_signals.hpp>
 #include <io/output.hpp>
@@ -41,7 +41,7 @@ class worker {
 
   private:
     using clock = std::chrono::steady_clock;
-    using phase = desk::shift::phase;
+    using phase = scheduling::shift::phase;
 
     // worker.cpp: the course of a run
     client_options make_client_options(const connect_options& to);
@@ -55,7 +55,7 @@ class worker {
 
     // worker_events.cpp: what happens, and what the shift says to it
     crew::handlers make_handlers();
-    void on_event(const desk::task_event& what);
+    void on_event(const scheduling::task_event& what);
     void on_overdue(std::size_t queue, const error& why, const std::string& task_id);
     void on_lost(const work_queue& queue, const error& why);
     void on_connection_event(const any_client_event& event);
@@ -64,7 +64,7 @@ class worker {
     void fail(const advice& what);
     void carry_out();
     void watch_shift();
-    void obey(const desk::shift_event& what);
+    void obey(const scheduling::shift_event& what);
     asio::awaitable<void> look_for_tasks();
     /// "2 tasks (a, b)"; "" if none runs.
     std::string running_tasks() const;
@@ -82,8 +82,8 @@ class worker {
     carrier carrier_;
     uuid_source ids_;
     work_queues queues_;
-    desk::desk desk_;
-    desk::shift shift_;
+    scheduling::desk desk_;
+    scheduling::shift shift_;
     end_signals signals_;
     stop_watchdog watchdog_;
     crew crew_;

@@ -42,11 +42,11 @@ crew::handlers worker::make_handlers() {
     };
 }
 
-void worker::on_event(const desk::task_event& what) {
+void worker::on_event(const scheduling::task_event& what) {
     lookout_.on_event(what);
     shift_.on_event(what);
     census_.on_event(what);
-    if (what.what == desk::task_event::kind::command_unusable)
+    if (what.what == scheduling::task_event::kind::command_unusable)
         fail({fmt::format("'{}': {}", options_.command.front(), what.error),
               "the task is back in the queue; check the command", exit_code::configuration});
 }
@@ -60,7 +60,7 @@ void worker::on_overdue(std::size_t queue, const error& why, const std::string& 
         what = {"the broker has taken it back before it was done",
                 "if it ran too long, raise consumer_timeout on the broker, or give --timeout"};
     }
-    on_event({.what = desk::task_event::kind::taken_back,
+    on_event({.what = scheduling::task_event::kind::taken_back,
               .task = task_id,
               .error = what.problem,
               .remedy = what.remedy,
@@ -90,7 +90,7 @@ void worker::on_lost(const work_queue& queue, const error& why) {
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
     if (std::holds_alternative<client_event::lost>(event))
-        crew_.tell(&desk::desk::connection_lost);
+        crew_.tell(&scheduling::desk::connection_lost);
     if (std::holds_alternative<client_event::recovered>(event)) {
         crew_.on_connection_back();
         lookout_.on_reconnected();
@@ -107,7 +107,7 @@ void worker::on_connection_ended(const close_reason& why) {
                                  "again",
                                  running));
     }
-    crew_.tell(&desk::desk::connection_ended);
+    crew_.tell(&scheduling::desk::connection_ended);
     watch_shift();
 }
 
@@ -149,8 +149,8 @@ void worker::watch_shift() {
         changed_.now();
 }
 
-void worker::obey(const desk::shift_event& what) {
-    using said = desk::shift_event::kind;
+void worker::obey(const scheduling::shift_event& what) {
+    using said = scheduling::shift_event::kind;
     switch (what.what) {
     case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);

@@ -9,8 +9,8 @@
 #include <set>
 #include <string>
 
-#include <desk/delay.hpp>
-#include <desk/queue_counts.hpp>
+#include <scheduler/delay.hpp>
+#include <scheduler/queue_counts.hpp>
 
 #include <simulation/tasks/book.hpp>
 #include <simulation/tasks/delay_record.hpp>

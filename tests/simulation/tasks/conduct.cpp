@@ -6,8 +6,8 @@
 namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
-using tools::desk::verdict;
-namespace order = tools::desk::order;
+using tools::scheduling::verdict;
+namespace order = tools::scheduling::order;
 
 void conduct::on_delivery(number which, std::size_t channel, const message& what) {
     hand_.emplace(which, delivered{what, channel, time_.now()});
@@ -20,7 +20,7 @@ void conduct::on_passed(number task) {
     hand_.at(task).slot = options_.slot_count + task;
 }
 
-void conduct::on_ended(number task, const tools::desk::run_result& how) {
+void conduct::on_ended(number task, const tools::scheduling::run_result& how) {
     delivered& known = hand_.at(task);
     known.slot.reset();
     known.has_stumbled = how.what == verdict::start_again && !known.is_in_batch;
@@ -190,8 +190,8 @@ void conduct::see(const order::resume&) const {
 }
 
 void conduct::see(const order::tell& what) {
-    using kind = tools::desk::task_event::kind;
-    const tools::desk::task_event& event = what.what;
+    using kind = tools::scheduling::task_event::kind;
+    const tools::scheduling::task_event& event = what.what;
     const bool is_crash = event.error.starts_with("crash");
     if (event.what == kind::dropped && is_crash)
         used_at_ = time_.now();

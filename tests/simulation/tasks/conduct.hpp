@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-#include <desk/desk.hpp>
+#include <scheduler/desk.hpp>
 
 #include <simulation/tasks/broker.hpp>
 #include <simulation/tasks/end_conduct.hpp>
@@ -18,10 +18,10 @@ namespace taskwire::simulation::tasks {
 /// desk's state; the task_book judges what all workers do together.
 class conduct {
   public:
-    using number = tools::desk::delivery_number;
+    using number = tools::scheduling::delivery_number;
 
     /// `host`: only if the worker learns at once what happens there.
-    conduct(const timeline& time, const task_book& book, const tools::desk::desk_options& options,
+    conduct(const timeline& time, const task_book& book, const tools::scheduling::desk_options& options,
             const end_conduct& end, const broker* host)
         : time_(time), book_(book), options_(options), end_(end), host_(host) {}
 
@@ -29,7 +29,7 @@ class conduct {
     void on_delivery(number which, std::size_t channel, const message& what);
     /// It is written at once, without an order.
     void on_passed(number task);
-    void on_ended(number task, const tools::desk::run_result& how);
+    void on_ended(number task, const tools::scheduling::run_result& how);
     void on_copied(number task, bool is_kept);
     void on_missing_rung(number task) { hand_.at(task).lacks_rung = true; }
     void on_deleted(std::size_t queue);
@@ -39,14 +39,14 @@ class conduct {
     void on_suspended() { was_suspended_ = true; }
 
     // what it orders
-    void see(const tools::desk::order::run& what);
-    void see(const tools::desk::order::terminate& what);
-    void see(const tools::desk::order::settle& what);
-    void see(const tools::desk::order::forget& what) { hand_.erase(what.delivery); }
-    void see(const tools::desk::order::copy& what);
-    void see(const tools::desk::order::resume& what) const;
-    void see(const tools::desk::order::cancel&) { is_cancelled_ = true; }
-    void see(const tools::desk::order::tell& what);
+    void see(const tools::scheduling::order::run& what);
+    void see(const tools::scheduling::order::terminate& what);
+    void see(const tools::scheduling::order::settle& what);
+    void see(const tools::scheduling::order::forget& what) { hand_.erase(what.delivery); }
+    void see(const tools::scheduling::order::copy& what);
+    void see(const tools::scheduling::order::resume& what) const;
+    void see(const tools::scheduling::order::cancel&) { is_cancelled_ = true; }
+    void see(const tools::scheduling::order::tell& what);
     void see(const auto&) const {}
 
     /// It has no more orders. `consumer_count`: the channels that are to take tasks.
@@ -78,7 +78,7 @@ class conduct {
         bool lacks_rung = false;
     };
 
-    void see_begin(number task_number, const tools::desk::order::run& what);
+    void see_begin(number task_number, const tools::scheduling::order::run& what);
     void judge_rate(std::size_t count);
     void judge_order(std::size_t queue) const;
     std::size_t running_count() const;
@@ -86,7 +86,7 @@ class conduct {
 
     const timeline& time_;
     const task_book& book_;
-    const tools::desk::desk_options& options_;
+    const tools::scheduling::desk_options& options_;
     const end_conduct& end_;
     const broker* host_;
     std::vector<time_point> begins_;

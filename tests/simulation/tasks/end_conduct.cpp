@@ -30,8 +30,8 @@ void end_conduct::on_fault(int status) {
     on_drain();
 }
 
-void end_conduct::see(const tools::desk::shift_event& what) {
-    using kind = tools::desk::shift_event::kind;
+void end_conduct::see(const tools::scheduling::shift_event& what) {
+    using kind = tools::scheduling::shift_event::kind;
     const auto now = time_.now();
     switch (what.what) {
     case kind::ask_if_empty:

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include <desk/shift.hpp>
+#include <scheduler/shift.hpp>
 
 #include <simulation/tasks/timeline.hpp>
 
@@ -14,8 +14,8 @@ namespace taskwire::simulation::tasks {
 /// of its state. *Source*: taskwire-worker --help, "When to end" and the exit statuses.
 class end_conduct {
   public:
-    end_conduct(const timeline& time, const tools::desk::shift_options& options,
-                const tools::desk::desk_options& rules)
+    end_conduct(const timeline& time, const tools::scheduling::shift_options& options,
+                const tools::scheduling::desk_options& rules)
         : time_(time),
           options_(options),
           rules_(rules),
@@ -38,7 +38,7 @@ class end_conduct {
     void on_unfinished(bool is_final) { may_have_left_work_ |= is_final || has_count(); }
 
     // what the shift says
-    void see(const tools::desk::shift_event& what);
+    void see(const tools::scheduling::shift_event& what);
     /// It has no more to say. `idle_since`: nothing unless the worker surely waits for tasks.
     void on_quiet(std::optional<time_point> idle_since) const;
     /// Nothing more will happen to it.
@@ -58,8 +58,8 @@ class end_conduct {
     void on_drain() { drained_at_ = std::min(drained_at_, time_.now()); }
 
     const timeline& time_;
-    const tools::desk::shift_options& options_;
-    const tools::desk::desk_options& rules_;
+    const tools::scheduling::shift_options& options_;
+    const tools::scheduling::desk_options& rules_;
     time_point began_at_;
     time_point busy_at_; ///< last
     time_point drained_at_ = never;

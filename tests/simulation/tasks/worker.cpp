@@ -12,14 +12,14 @@ namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
 using std::chrono::milliseconds;
-using tools::desk::copy_result;
-using tools::desk::verdict;
-using tools::desk::order::copy_place;
-namespace order = tools::desk::order;
+using tools::scheduling::copy_result;
+using tools::scheduling::verdict;
+using tools::scheduling::order::copy_place;
+namespace order = tools::scheduling::order;
 
 namespace {
 
-constexpr std::array<const char*, std::variant_size_v<tools::desk::any_order>> order_names{
+constexpr std::array<const char*, std::variant_size_v<tools::scheduling::any_order>> order_names{
     "run",    "terminate", "settle", "forget", "copy", "drop_copy", "rest",
     "resume", "cancel",    "lease",  "remove", "tell", "look",      "settle_row"};
 
@@ -47,7 +47,7 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
       end_judge_(all.time, options_.shift, options_.desk),
       judge_(all.time, book, options_.desk, end_judge_, options_.is_undisturbed ? &host : nullptr),
       channels_(options_.desk.channel_count) {
-    const tools::desk::desk_options& rules = options_.desk;
+    const tools::scheduling::desk_options& rules = options_.desk;
     for (std::size_t number = 0; number < channels_.size(); ++number) {
         channels_[number] = {.is_wanted = !rules.needs_rota(),
                              .prefetch_count = rules.prefetch_of(rules.queue_of(number))};
@@ -62,7 +62,7 @@ void worker::on_delivery(std::size_t channel, broker::session by, const delivery
     if (pass(channel, by, next))
         return;
     message what = next.what;
-    tools::desk::task_facts facts{
+    tools::scheduling::task_facts facts{
         .id = std::to_string(what.task),
         .identity = {.id = book_.plan(what.task).has_id ? std::to_string(what.task) : "",
                      .body_hash = what.task,
@@ -121,7 +121,7 @@ void worker::on_command_end(task_number task, std::uint64_t run) {
     end_run(task, {.what = asks_for_end ? verdict::done_then_drain : verdict::done});
 }
 
-void worker::end_run(task_number task, tools::desk::run_result how) {
+void worker::end_run(task_number task, tools::scheduling::run_result how) {
     runs_.erase(task);
     unread_runs_.erase(task);
     end_judge_.on_task();
@@ -156,11 +156,11 @@ void worker::carry_out() {
 /// Only when nothing is due: a worker that was suspended has much to catch up on.
 void worker::judge_quiet() {
     if (std::min(desk_.deadline(), shift_.deadline()) <= self_.now() ||
-        !shift_.is(tools::desk::shift::phase::working))
+        !shift_.is(tools::scheduling::shift::phase::working))
         return;
     // A channel rests for a moment to change its prefetch.
     const bool may_resume = options_.desk.prefetch_count > 1 &&
-                            std::ranges::count(channels_, tools::desk::channel_phase::changing,
+                            std::ranges::count(channels_, tools::scheduling::channel_phase::changing,
                                                &task_channel::phase) > 0;
     const bool must_fail =
         !judge_.is_cancelled() && std::ranges::any_of(channels_, &task_channel::has_ended);
@@ -302,9 +302,9 @@ copy_result worker::why_not_kept(const order::copy& what) const {
 }
 
 void worker::obey(const order::tell& what) {
-    using tools::desk::task_fate;
-    using kind = tools::desk::task_event::kind;
-    const tools::desk::task_event& event = what.what;
+    using tools::scheduling::task_fate;
+    using kind = tools::scheduling::task_event::kind;
+    const tools::scheduling::task_event& event = what.what;
     shift_.on_event(event);
     if (event.what == kind::dropped)
         book_.on_dropped(static_cast<std::uint32_t>(std::stoul(event.task)));

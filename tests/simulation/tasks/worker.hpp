@@ -9,8 +9,8 @@
 #include <set>
 #include <vector>
 
-#include <desk/desk.hpp>
-#include <desk/shift.hpp>
+#include <scheduler/desk.hpp>
+#include <scheduler/shift.hpp>
 
 #include <simulation/tasks/conduct.hpp>
 #include <simulation/tasks/end_conduct.hpp>
@@ -20,8 +20,8 @@ namespace taskwire::simulation::tasks {
 
 /// How a worker is called, and what it meets.
 struct worker_options {
-    tools::desk::desk_options desk;
-    tools::desk::shift_options shift;
+    tools::scheduling::desk_options desk;
+    tools::scheduling::shift_options shift;
     bool counts_deliveries = true; ///< the queue of tasks does
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
@@ -59,7 +59,7 @@ class worker {
     line& any_line(dice& roll) { return roll.chance(60) ? input_ : output_; }
 
   private:
-    using task_number = tools::desk::delivery_number;
+    using task_number = tools::scheduling::delivery_number;
     struct taken_task {
         message what;
         broker::session by = 0;
@@ -71,7 +71,7 @@ class worker {
         bool is_wanted = true;
         std::size_t prefetch_count = 1;
         bool has_ended = false;
-        tools::desk::channel_phase phase = tools::desk::channel_phase::ended;
+        tools::scheduling::channel_phase phase = tools::scheduling::channel_phase::ended;
     };
 
     // what happens
@@ -82,8 +82,8 @@ class worker {
     void on_overdue(std::size_t channel, broker::session by);
     void on_deleted(std::size_t channel, broker::session by);
     void on_command_end(task_number task, std::uint64_t run);
-    void set_phase(std::size_t channel, tools::desk::channel_phase phase);
-    tools::desk::channel_phase resting_phase(std::size_t channel) const;
+    void set_phase(std::size_t channel, tools::scheduling::channel_phase phase);
+    tools::scheduling::channel_phase resting_phase(std::size_t channel) const;
 
     // what the desk orders
     void carry_out();
@@ -94,24 +94,24 @@ class worker {
         judge_.see(what);
         obey(what);
     }
-    void obey(const tools::desk::order::run& what);
-    void obey(const tools::desk::order::terminate& what);
-    void obey(const tools::desk::order::settle& what);
-    void obey(const tools::desk::order::forget& what) { taken_.erase(what.delivery); }
-    void obey(const tools::desk::order::copy& what);
-    void obey(const tools::desk::order::drop_copy& what) { copies_.erase(what.task); }
-    void obey(const tools::desk::order::rest& what);
-    void obey(const tools::desk::order::resume& what);
-    void obey(const tools::desk::order::look& what);
-    void obey(const tools::desk::order::settle_row& what);
-    void obey(const tools::desk::order::cancel& what);
-    void obey(const tools::desk::order::lease& what);
-    void obey(const tools::desk::order::remove& what);
-    void obey(const tools::desk::order::tell& what);
-    tools::desk::copy_result why_not_kept(const tools::desk::order::copy& what) const;
+    void obey(const tools::scheduling::order::run& what);
+    void obey(const tools::scheduling::order::terminate& what);
+    void obey(const tools::scheduling::order::settle& what);
+    void obey(const tools::scheduling::order::forget& what) { taken_.erase(what.delivery); }
+    void obey(const tools::scheduling::order::copy& what);
+    void obey(const tools::scheduling::order::drop_copy& what) { copies_.erase(what.task); }
+    void obey(const tools::scheduling::order::rest& what);
+    void obey(const tools::scheduling::order::resume& what);
+    void obey(const tools::scheduling::order::look& what);
+    void obey(const tools::scheduling::order::settle_row& what);
+    void obey(const tools::scheduling::order::cancel& what);
+    void obey(const tools::scheduling::order::lease& what);
+    void obey(const tools::scheduling::order::remove& what);
+    void obey(const tools::scheduling::order::tell& what);
+    tools::scheduling::copy_result why_not_kept(const tools::scheduling::order::copy& what) const;
     std::size_t consumer_count() const;
     void rest(std::size_t channel);
-    void end_run(task_number task, tools::desk::run_result how);
+    void end_run(task_number task, tools::scheduling::run_result how);
 
     // worker_bodies.cpp
     bool pass(std::size_t channel, broker::session by, const delivery& next);
@@ -124,7 +124,7 @@ class worker {
     void on_stop();
     void await_end(duration time_left);
     void fail(int status);
-    void obey(const tools::desk::shift_event& what);
+    void obey(const tools::scheduling::shift_event& what);
     void ask_if_empty();
     void watch_shift();
     void close(int steps_left);
@@ -139,8 +139,8 @@ class worker {
     process self_;
     line input_;
     line output_;
-    tools::desk::desk desk_;
-    tools::desk::shift shift_;
+    tools::scheduling::desk desk_;
+    tools::scheduling::shift shift_;
     end_conduct end_judge_;
     conduct judge_;
     std::vector<task_channel> channels_;
@@ -151,7 +151,7 @@ class worker {
     std::set<task_number>
         unread_runs_; ///< of those that run: they have ended, but for their output
     std::deque<task_number> unwritten_; ///< bodies
-    tools::desk::reader_state reader_;
+    tools::scheduling::reader_state reader_;
     std::optional<time_point> idle_since_;
     std::uint64_t last_number_ = 0;
     time_point desk_armed_for_ = never;

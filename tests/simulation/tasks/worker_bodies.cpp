@@ -7,7 +7,7 @@
 namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
-namespace order = tools::desk::order;
+namespace order = tools::scheduling::order;
 
 /// The short way, for a body of which nothing is to be said.
 bool worker::pass(std::size_t channel, broker::session by, const delivery& next) {

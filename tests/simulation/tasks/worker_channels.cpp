@@ -5,13 +5,13 @@
 
 namespace taskwire::simulation::tasks {
 
-using tools::desk::channel_phase;
-namespace order = tools::desk::order;
+using tools::scheduling::channel_phase;
+namespace order = tools::scheduling::order;
 
 void worker::on_open() {
     if (is_lost_ || is_dead_)
         return;
-    if (shift_.is(tools::desk::shift::phase::starting))
+    if (shift_.is(tools::scheduling::shift::phase::starting))
         shift_.on_working(self_.now());
     desk_.connection_open(options_.is_broker_patient, self_.now());
     for (std::size_t number = 0; number < channels_.size(); ++number)

@@ -9,8 +9,8 @@
 namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
-using tools::desk::shift;
-using tools::desk::shift_event;
+using tools::scheduling::shift;
+using tools::scheduling::shift_event;
 
 namespace {
 
@@ -41,7 +41,7 @@ void worker::on_signal(int number) {
             return;
         for (const auto& [task, run] : std::map(runs_))
             if (runs_.contains(task))
-                end_run(task, {.what = tools::desk::verdict::failed, .died_of_stop = true});
+                end_run(task, {.what = tools::scheduling::verdict::failed, .died_of_stop = true});
     };
     const bool is_first = !shift_.is_stopped();
     if (is_first)

@@ -5,11 +5,11 @@
 
 namespace taskwire::simulation::tasks {
 
-namespace order = tools::desk::order;
+namespace order = tools::scheduling::order;
 
 void worker::obey(const order::lease& what) {
     using step = order::lease::step;
-    const auto answer = std::make_shared<tools::desk::lease_answer>();
+    const auto answer = std::make_shared<tools::scheduling::lease_answer>();
     message copy = taken_.at(what.task).what;
     copy.lease = what.queue;
     copy.turn = what.turn;
@@ -48,7 +48,7 @@ void worker::obey(const order::remove& what) {
     output_.call([&host = host_, queue = what.queue] { host.remove(queue); },
                  [this, queue = what.queue](bool is_gone) {
                      desk_.removed(
-                         queue, is_gone ? tools::desk::removal::done : tools::desk::removal::failed,
+                         queue, is_gone ? tools::scheduling::removal::done : tools::scheduling::removal::failed,
                          {}, self_.now());
                      carry_out();
                  });

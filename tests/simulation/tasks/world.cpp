@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <desk/delay.hpp>
+#include <scheduler/delay.hpp>
 
 #include <simulation/tasks/worker.hpp>
 
@@ -102,7 +102,7 @@ class task_world {
         desk.failure_count_max = roll.chance(50) ? 0 : roll.between(1, 5);
         desk.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
         if (roll.chance(10))
-            desk.retries.at_end = tools::desk::next_step::drop;
+            desk.retries.at_end = tools::scheduling::next_step::drop;
         draw_supply();
         if (!has_thief_ && roll.chance(15))
             leave_out_command();
@@ -210,7 +210,7 @@ class task_world {
         own.reconnects = roll.chance(90);
         own.desk.may_lease = own.may_publish && roll.chance(90);
         if (roll.chance(5))
-            own.desk.retries.at_end = tools::desk::next_step::stop;
+            own.desk.retries.at_end = tools::scheduling::next_step::stop;
     }
 
     duration draw_clock_error() {
