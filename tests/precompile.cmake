@@ -7,8 +7,8 @@ target_precompile_headers(taskwire_precompiled PRIVATE
     <taskwire/taskwire.hpp> <asio/steady_timer.hpp> <asio/ip/tcp.hpp> <nlohmann/json.hpp>
     <filesystem> <random>)
 
-set(targets client_test broker_test blocking_test tools_options_test)
-foreach(folder IN ITEMS bench broker cli failed producer topology worker)
+set(targets client_test broker_test blocking_test tools_options_test taskwire_tools_encoding)
+foreach(folder IN ITEMS bench broker cli failed producer task_format topology worker)
     list(APPEND targets taskwire_tools_${folder} tools_${folder}_test)
 endforeach()
 foreach(target IN LISTS targets)

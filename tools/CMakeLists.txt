@@ -40,11 +40,19 @@ endfunction()
 taskwire_add_room(units
     SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp
     USES taskwire_fmt)
+taskwire_add_room(encoding
+    SOURCES base64.cpp json_text.cpp table_json.cpp
+    USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
+taskwire_add_room(task_format
+    SOURCES delay.cpp message_builder.cpp message_copy.cpp message_id.cpp postponement.cpp
+        property_builder.cpp queue_plan.cpp task_copy.cpp task_line.cpp task_parser.cpp
+    USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES channel_board.cpp delay.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
+    SOURCES channel_board.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
         desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp desk_waiting.cpp
         end_status.cpp finished_tasks.cpp idle_watch.cpp ladder.cpp lease_book.cpp lease_course.cpp
-        lease_state.cpp overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp)
+        lease_state.cpp overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp
+    USES taskwire_tools_task_format)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)
@@ -64,28 +72,27 @@ taskwire_add_room(cli
     SOURCES arguments.cpp command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp
         nearest_name.cpp option.cpp option_value.cpp program.cpp shared_options.cpp shell_word.cpp
         text_file.cpp
-    USES taskwire_tools_console)
+    USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room(broker
-    SOURCES advice.cpp base64.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
-        high_priority_rungs.cpp message_copy.cpp message_id.cpp queue_plan.cpp queues.cpp
-        retry_delays.cpp table_json.cpp task_line.cpp work_queue_name.cpp
-    USES taskwire_tools_cli taskwire_tools_scheduler nlohmann_json::nlohmann_json OpenSSL::Crypto)
+    SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
+        high_priority_rungs.cpp queues.cpp retry_delays.cpp work_queue_name.cpp
+    USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
 
 # The tools without main(), for their tests. No tool sees another.
 taskwire_add_room(producer
     SOURCES delimiter.cpp doubtful_tasks.cpp json_object.cpp json_task.cpp kept_input.cpp
-        kept_parts.cpp options.cpp original_values.cpp postponement.cpp producer.cpp
-        producer_messages.cpp producer_outcomes.cpp producer_target.cpp property_builder.cpp
-        record_count.cpp records.cpp rejects_file.cpp results.cpp run.cpp tracker.cpp
+        kept_parts.cpp options.cpp original_values.cpp producer.cpp producer_outcomes.cpp
+        producer_target.cpp record_count.cpp records.cpp rejects_file.cpp results.cpp run.cpp
+        tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
     SOURCES bodies.cpp census.cpp command_check.cpp command_output.cpp crew.cpp crew_acks.cpp
         crew_orders.cpp event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
         metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
         statistics.cpp stderr_log.cpp stop_watchdog.cpp substitution.cpp supply_options.cpp task.cpp
-        task_copy.cpp task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp
+        task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp
         worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)

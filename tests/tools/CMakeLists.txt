@@ -20,27 +20,29 @@ taskwire_add_room_test(console
     redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
 taskwire_add_room_test(cli EXHAUSTIVE
     arguments_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
-taskwire_add_room_test(broker
-    advice_test.cpp broker_version_test.cpp message_id_test.cpp queue_plan_test.cpp
-    task_line_test.cpp)
+taskwire_add_room_test(task_format
+    delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
+    property_builder_test.cpp queue_plan_test.cpp task_copy_test.cpp task_line_test.cpp
+    task_parser_test.cpp)
+taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp)
 taskwire_add_room_test(scheduler
     breaker_test.cpp channel_choice_test.cpp copy_attempts_test.cpp crash_evidence_test.cpp
-    delay_test.cpp desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
+    desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
     lease_state_test.cpp recognition_test.cpp rota_test.cpp shift_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
         COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
             ${CMAKE_NM})
 endif()
-taskwire_add_room_test(producer EXHAUSTIVE
-    common_json_test.cpp delimiter_test.cpp json_task_test.cpp original_values_test.cpp
-    kept_input_test.cpp postponement_test.cpp producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
+taskwire_add_room_test(producer
+    delimiter_test.cpp json_task_test.cpp original_values_test.cpp kept_input_test.cpp
+    producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     bodies_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
     event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp header_scaling_test.cpp
     health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp stop_watchdog_test.cpp
-    substitution_test.cpp task_copy_test.cpp task_environment_test.cpp task_test.cpp
+    substitution_test.cpp task_environment_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
 taskwire_add_room_test(failed

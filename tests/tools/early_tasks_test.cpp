@@ -38,23 +38,25 @@ TEST_CASE("a task without such a header is due") {
 
 TEST_CASE("a task that a policy has sent back early still waits for its time") {
     using namespace taskwire::tools;
-    const delay_left left = reckon_delay(23h, delay_note{0s}, rung_exit{24h, 1'000s});
+    const delay_left left = remaining_delay(23h, delay_note{0s}, retry_queue_exit{24h, 1'000s});
     CHECK(left.time == 23h);
     CHECK(left.note == delay_note{23h});
 }
 
 TEST_CASE("a broker whose clock jumps lets no task begin early") {
     using namespace taskwire::tools;
-    CHECK(reckon_delay(20s, delay_note{20s, 1'020s}, rung_exit{10s, 1'000s + 1h}).time == 20s);
+    CHECK(remaining_delay(20s, delay_note{20s, 1'020s}, retry_queue_exit{10s, 1'000s + 1h}).time ==
+          20s);
 }
 
 TEST_CASE("the wait for a worker counts also if the worker's clock is behind") {
     using namespace taskwire::tools;
-    const delay_left first = reckon_delay(1h, delay_note{40s}, rung_exit{10s, 1'000s});
+    const delay_left first = remaining_delay(1h, delay_note{40s}, retry_queue_exit{10s, 1'000s});
     CHECK(first.time == 40s);
     REQUIRE(first.note == delay_note{40s, 1'041s});
     const delay_note copy = first.note.value().after(10s);
-    CHECK(reckon_delay(1h, copy, rung_exit{10s, 1'010s}).time == 30s); // it has not waited
-    CHECK(reckon_delay(1h, copy, rung_exit{10s, 1'036s}).time == 5s);
-    CHECK(reckon_delay(1h, copy, rung_exit{10s, 1'100s}).time <= 0s);
+    CHECK(remaining_delay(1h, copy, retry_queue_exit{10s, 1'010s}).time ==
+          30s); // it has not waited
+    CHECK(remaining_delay(1h, copy, retry_queue_exit{10s, 1'036s}).time == 5s);
+    CHECK(remaining_delay(1h, copy, retry_queue_exit{10s, 1'100s}).time <= 0s);
 }

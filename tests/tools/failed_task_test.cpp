@@ -3,6 +3,7 @@
 #include <failed/copies.hpp>
 #include <failed/failed_task.hpp>
 #include <failed/run_marks.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <doctest/doctest.h>
 

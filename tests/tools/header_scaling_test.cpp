@@ -1,6 +1,6 @@
 #include "delivered.hpp"
 
-#include <broker/task_line.hpp>
+#include <task_format/task_line.hpp>
 #include <worker/metadata.hpp>
 #include <worker/task.hpp>
 #include <worker/task_environment.hpp>

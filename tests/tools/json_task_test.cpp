@@ -1,7 +1,7 @@
 #include "delivered.hpp"
 
-#include <broker/task_line.hpp>
 #include <producer/json_task.hpp>
+#include <task_format/task_line.hpp>
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

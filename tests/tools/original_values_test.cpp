@@ -1,8 +1,8 @@
 #include "delivered.hpp"
 
-#include <broker/table_json.hpp>
-#include <broker/task_line.hpp>
+#include <encoding/table_json.hpp>
 #include <producer/json_task.hpp>
+#include <task_format/task_line.hpp>
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,8 +1,8 @@
-#include <producer/postponement.hpp>
+#include <task_format/postponement.hpp>
 
 #include <doctest/doctest.h>
 
-using namespace taskwire::tools::producer;
+using namespace taskwire::tools;
 using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 
@@ -20,7 +20,7 @@ task_start delayed_by(milliseconds delay) {
 
 TEST_CASE("an ordinary task begins at once") {
     CHECK(postpone({}, now) == postponement{});
-    CHECK(needed_rungs({}, now).empty());
+    CHECK(needed_delay_queues({}, now).empty());
 }
 
 TEST_CASE("a delay counts from the moment at which a task is published") {
@@ -43,8 +43,8 @@ TEST_CASE("a fixed time is the same for all, and the way there gets shorter") {
     CHECK(postpone(start, now + 2h) == postponement{1'000'070'000, {}});
 }
 
-TEST_CASE("only the rungs that a task may need are declared") {
-    CHECK(needed_rungs(delayed_by(500ms), now).empty());
-    CHECK(needed_rungs(delayed_by(90s), now) == std::vector<milliseconds>{1s, 10s, 1min});
-    CHECK(needed_rungs(delayed_by(24h * 30), now).size() == 7);
+TEST_CASE("only the retry queues that a task may need are declared") {
+    CHECK(needed_delay_queues(delayed_by(500ms), now).empty());
+    CHECK(needed_delay_queues(delayed_by(90s), now) == std::vector<milliseconds>{1s, 10s, 1min});
+    CHECK(needed_delay_queues(delayed_by(24h * 30), now).size() == 7);
 }

@@ -1,6 +1,4 @@
-#include <broker/queue_plan.hpp>
-
-#include <cli/usage_error.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <doctest/doctest.h>
 
@@ -44,16 +42,8 @@ TEST_CASE("a failed queue drops nothing, and has no delivery limit where that ca
     CHECK(plan_failed_queue("mails.failed", {4, 3, 6}).arguments() == limited_by(-1));
 }
 
-TEST_CASE("a policy for all queues of a queue, to paste") {
-    CHECK(safe_policy("mails", "/") ==
-          "rabbitmqctl set_policy -p / --priority 100 --apply-to queues mails "
-          "'^mails($|\\.(failed|retry|lease))' '{\"overflow\":\"reject-publish\"}'");
-    CHECK(safe_policy("a.b c", "it's").find("-p 'it'\\''s'") != std::string::npos);
-    CHECK(safe_policy("a.b c", "/").find("'^a\\.b c($|") != std::string::npos);
-}
-
 TEST_CASE("a rung gives its tasks back to the queue, and never expires") {
-    const auto rung = plan_rung("mails", 10s);
+    const auto rung = plan_retry_queue("mails", 10s);
     CHECK(rung.name() == "mails.retry.10000");
     CHECK(rung.arguments() == table{{"x-queue-type", "quorum"},
                                     {"x-message-ttl", 10'000LL},
@@ -66,7 +56,7 @@ TEST_CASE("a rung gives its tasks back to the queue, and never expires") {
 TEST_CASE("a lease gives its task back to the queue, like a rung") {
     const auto lease = plan_lease("mails", "1-2", 10s);
     CHECK(lease.name() == "mails.lease.1-2");
-    CHECK(lease.arguments() == plan_rung("mails", 10s).arguments());
+    CHECK(lease.arguments() == plan_retry_queue("mails", 10s).arguments());
 }
 
 TEST_CASE("only a lease of the same queue is taken for one") {
@@ -78,19 +68,19 @@ TEST_CASE("only a lease of the same queue is taken for one") {
 }
 
 TEST_CASE("there is one rung for each time, the shortest first") {
-    const auto rungs = plan_rungs("q", {1min, 1s, 60s, 250ms});
+    const auto rungs = plan_retry_queues("q", {1min, 1s, 60s, 250ms});
     REQUIRE(rungs.size() == 3);
     CHECK(rungs[0].name() == "q.retry.250");
     CHECK(rungs[1].name() == "q.retry.1000");
     CHECK(rungs[2].name() == "q.retry.60000");
-    CHECK(plan_rungs("q", {}).empty());
+    CHECK(plan_retry_queues("q", {}).empty());
 }
 
 TEST_CASE("a name that AMQP cannot carry is refused") {
     const std::string longest(255 - std::string_view{".retry.1000"}.size(), 'q');
-    CHECK(plan_rung(longest, 1s).name().size() == 255);
+    CHECK(plan_retry_queue(longest, 1s).name().size() == 255);
     CHECK_THROWS_WITH_AS(
-        plan_rung(longest, 10s),
+        plan_retry_queue(longest, 10s),
         ("the name of queue '" + longest + ".retry.10000' has 256 bytes; AMQP allows 255").c_str(),
-        usage_error);
+        queue_name_error);
 }

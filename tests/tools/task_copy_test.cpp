@@ -1,4 +1,4 @@
-#include <worker/task_copy.hpp>
+#include <task_format/task_copy.hpp>
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::worker {
+namespace taskwire::tools {
 
 namespace {
 
@@ -166,8 +166,8 @@ TEST_SUITE("copy for a rung") {
         spec::basic::properties original;
         original.expiration = "60000";
         failure_note note = retried(1);
-        note.lost_runs = 2;
-        note.is_again = true;
+        note.crashes = 2;
+        note.is_redelivered = true;
         const task_copy copy(original, note, "id", "guest");
         const auto properties = copy.properties();
         CHECK(properties.expiration == "950");
@@ -197,7 +197,7 @@ TEST_SUITE("copy for a rung") {
 
 TEST_SUITE("copy for the task's own queue") {
     requeue_note after(std::chrono::milliseconds time) {
-        return {.lost_runs = 2,
+        return {.crashes = 2,
                 .ran_for = time,
                 .origin = {.exchange = "jobs", .routing_key = "resize.png"}};
     }
@@ -263,4 +263,4 @@ TEST_SUITE("copy for the task's own queue") {
     }
 }
 
-} // namespace taskwire::tools::worker
+} // namespace taskwire::tools

@@ -1,7 +1,7 @@
 #include "delivered.hpp"
 
-#include <broker/base64.hpp>
-#include <broker/task_line.hpp>
+#include <encoding/base64.hpp>
+#include <task_format/task_line.hpp>
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -66,6 +66,18 @@ TEST_CASE("originals are printed only for what JSON does not hold exactly") {
 
 TEST_CASE("a task's line holds nothing that a terminal obeys") {
     CHECK(body_member("\x1b\x7f\xc2\x9b\r\n\t\\ö") == R"("body":"\u001b\u007f\u009b\r\n\t\\ö")");
+}
+
+TEST_CASE("backspace and form feed are written as numbers, and their look-alikes are not") {
+    CHECK(body_member("\b\f\\b\\f\xc2\xa0") == R"("body":"\u0008\u000c\\b\\f)"
+                                               "\xc2\xa0\"");
+}
+
+TEST_CASE("a task's line repeats a repeated header, and escapes nested text to ASCII") {
+    const table headers{{"a", "ö"}, {"a", array{"ö"}}};
+    std::string out;
+    append_task_line(out, delivered(headers));
+    CHECK(out.find(R"("headers":{"a":"ö","a":["\u00f6"]},)") != std::string::npos);
 }
 
 TEST_CASE("a body is text if nlohmann-json takes it for UTF-8") {

@@ -54,7 +54,7 @@ TEST_CASE("topology: the command line") {
 }
 
 TEST_CASE("definitions hold each queue with its arguments") {
-    const auto text = render_definitions({plan_rung("mails", 10s)}, "/");
+    const auto text = render_definitions({plan_retry_queue("mails", 10s)}, "/");
     const auto rung = nlohmann::json::parse(text).at("queues").at(0);
     CHECK(rung.at("name") == "mails.retry.10000");
     CHECK(rung.at("vhost") == "/");
@@ -64,8 +64,8 @@ TEST_CASE("definitions hold each queue with its arguments") {
 }
 
 TEST_CASE("commands give the rights that are needed, and only as a comment") {
-    const auto text =
-        render_commands({plan_rung("a.b", 10s)}, {"nov", "app\nreboot", "a.b", "a.b.failed"});
+    const auto text = render_commands({plan_retry_queue("a.b", 10s)},
+                                      {"nov", "app\nreboot", "a.b", "a.b.failed"});
     CHECK(text.find("# rabbitmqctl set_permissions -p nov 'app reboot' '^a\\.b\\.lease\\..+$' "
                     "'^amq\\.default$' '^(a\\.b|a\\.b\\.failed|a\\.b\\.(retry|lease)\\..+)$'\n") !=
           std::string::npos);

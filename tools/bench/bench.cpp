@@ -1,6 +1,6 @@
 #include <bench/bench.hpp>
 
-#include <broker/message_id.hpp>
+#include <task_format/message_id.hpp>
 #include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>

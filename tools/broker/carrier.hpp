@@ -1,8 +1,8 @@
 #pragma once
 
 #include <broker/broker_version.hpp>
-#include <broker/message_copy.hpp>
 #include <io/wake_up.hpp>
+#include <task_format/message_copy.hpp>
 
 #include <taskwire/connection.hpp>
 #include <taskwire/publisher.hpp>

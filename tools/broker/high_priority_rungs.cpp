@@ -1,8 +1,8 @@
 #include <broker/high_priority_rungs.hpp>
 
+#include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <cli/shell_word.hpp>
-#include <cli/usage_error.hpp>
 
 #include <fmt/format.h>
 
@@ -31,8 +31,7 @@ asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool m
             throw;
     }
     try {
-        const spec::queue::declare question{.queue = plan.name(), .passive = true};
-        co_await on.request(question);
+        co_await read_queue_counts(on, plan.name());
     } catch (const error& refusal) {
         if (!is_lasting(refusal))
             throw;
@@ -46,23 +45,23 @@ asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool m
 template <class Connection>
 asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_version version,
                                                    std::chrono::milliseconds time) {
-    if (!needs_high_priority_rungs(version))
+    if (!needs_high_priority_retry_queues(version))
         co_return false;
     std::string remedy =
         fmt::format("to see what is missing: taskwire-worker topology --priorities {}",
                     shell_operands({queue_}));
     try {
-        const planned_queue plan = plan_rung(queue_, time, rung_priority::high);
+        const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
         const bool is_usable = co_await find_or_declare(on, plan, may_create_);
         if (is_usable)
             co_return true;
-    } catch (const usage_error& name_too_long) {
+    } catch (const queue_name_error& name_too_long) {
         remedy = name_too_long.what();
     }
     say_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
                              "'{}', where they can delay other tasks; {}",
-                             rung_of(queue_, time, rung_priority::high), rung_of(queue_, time),
-                             remedy));
+                             retry_queue_name(queue_, time, retry_priority::high),
+                             retry_queue_name(queue_, time), remedy));
     co_return false;
 }
 
@@ -82,12 +81,12 @@ asio::awaitable<void> high_priority_rungs::prepare(carrier& by, std::chrono::mil
     usable_[time] = is_usable;
 }
 
-rung_priority high_priority_rungs::choose(std::chrono::milliseconds time,
-                                          std::optional<std::uint8_t> priority) const {
+retry_priority high_priority_rungs::choose(std::chrono::milliseconds time,
+                                           std::optional<std::uint8_t> priority) const {
     if (!is_high_priority(priority))
-        return rung_priority::normal;
+        return retry_priority::normal;
     const auto found = usable_.find(time);
-    return found != usable_.end() && found->second ? rung_priority::high : rung_priority::normal;
+    return found != usable_.end() && found->second ? retry_priority::high : retry_priority::normal;
 }
 
 } // namespace taskwire::tools

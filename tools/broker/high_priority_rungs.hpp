@@ -1,8 +1,8 @@
 #pragma once
 
 #include <broker/carrier.hpp>
-#include <broker/queue_plan.hpp>
 #include <console/reporter.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>
 
@@ -15,7 +15,7 @@
 
 namespace taskwire::tools {
 
-/// Which rungs for tasks with a high priority (see rung_priority) a queue has. Where it has none,
+/// Which rungs for tasks with a high priority (see retry_priority) a queue has. Where it has none,
 /// such tasks wait in the normal rung: because the broker needs no other, or else with a warning.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
@@ -34,8 +34,8 @@ class high_priority_rungs {
     void forget(std::chrono::milliseconds time) { usable_.erase(time); }
 
     /// Where a task with this priority waits for `time`.
-    rung_priority choose(std::chrono::milliseconds time,
-                         std::optional<std::uint8_t> priority) const;
+    retry_priority choose(std::chrono::milliseconds time,
+                          std::optional<std::uint8_t> priority) const;
 
   private:
     template <class Connection>

@@ -1,6 +1,7 @@
 #include <broker/queues.hpp>
 
 #include <broker/advice.hpp>
+#include <broker/queue_stats.hpp>
 
 #include <taskwire/proto/refusal.hpp>
 
@@ -25,9 +26,7 @@ asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string 
     const channel temporary = co_await on.open_channel();
     queue_counts counts;
     try {
-        const spec::queue::declare question{.queue = queue, .passive = true};
-        const auto answer = co_await temporary.request(question);
-        counts = {.ready = answer->message_count, .consumers = answer->consumer_count};
+        counts = co_await read_queue_counts(temporary, queue);
     } catch (const error& fault) {
         if (fault.code() != reply_code::not_found || is_away(fault))
             throw;
@@ -212,9 +211,8 @@ queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
 } // namespace
 
 asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue) {
-    const spec::queue::declare question{.queue = failed_queue, .passive = true};
     try {
-        co_await by.request(question);
+        co_await read_queue_counts(by, failed_queue);
         co_return;
     } catch (const error& fault) {
         if (fault.code() == reply_code::access_refused)
@@ -230,9 +228,8 @@ asio::awaitable<queue_answer> survey(carrier& by, std::string queue) {
     std::optional<error> fault;
     bool is_zero = false;
     try {
-        const spec::queue::declare question{.queue = queue, .passive = true};
-        const auto says = co_await by.request(question);
-        queue_counts counts{says->message_count, says->consumer_count, true};
+        queue_counts counts = co_await read_queue_counts(by, queue);
+        counts.is_proven = true;
         is_zero = may_lack_leader(counts);
         if (is_zero)
             counts.ready = co_await count_by_leader(by, queue);

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <broker/broker_version.hpp>
 #include <broker/carrier.hpp>
-#include <broker/queue_plan.hpp>
+#include <cli/shared_options.hpp>
 #include <scheduler/queue_counts.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>

@@ -1,6 +1,6 @@
 #include <broker/retry_delays.hpp>
 
-#include <broker/queue_plan.hpp>
+#include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>
@@ -22,9 +22,9 @@ std::string parse_retry_delays(const std::string& text, retry_delays& out) {
         std::string fault = parse_positive_duration(item, found.times.emplace_back());
         if (!fault.empty())
             return fault;
-        if (found.times.back() > rung_time_max)
+        if (found.times.back() > retry_delay_max)
             return fmt::format("'{}' is longer than a broker can wait, which is {}", item,
-                               format_duration(rung_time_max));
+                               format_duration(retry_delay_max));
         if (comma == rest.size())
             break;
         rest.remove_prefix(comma + 1);

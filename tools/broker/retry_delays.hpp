@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/retry_delays.hpp>
+#include <task_format/retry_delays.hpp>
 
 #include <string>
 

@@ -1,8 +1,8 @@
 #include <broker/work_queue_name.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <cli/option_value.hpp>
 #include <cli/usage_error.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@ namespace taskwire::tools {
 
 void check_work_queue_name(const std::string& queue) {
     const std::string uuid(36, '0');
-    const std::size_t longest = plan_lease("", uuid, rung_time_max).name().size();
+    const std::size_t longest = plan_lease("", uuid, retry_delay_max).name().size();
     if (queue.size() + longest > short_string_size_max)
         throw usage_error(fmt::format("QUEUE has {} bytes, and the names of its other queues need "
                                       "up to {} more; AMQP allows {}",

@@ -6,6 +6,7 @@
 #include <cli/usage_error.hpp>
 #include <console/reporter.hpp>
 #include <io/descriptor.hpp>
+#include <task_format/queue_name_error.hpp>
 
 #include <fmt/format.h>
 
@@ -58,6 +59,9 @@ int run_program(const char* tool, int argc, char** argv,
         const bool is_usage = fault.code() == exit_code::usage;
         says.error(fault.what(), is_usage ? remedy_for(tool, arguments, fault.meant()) : "");
         return to_int(fault.code());
+    } catch (const queue_name_error& fault) {
+        says.error(fault.what(), remedy_for(tool, arguments, {}));
+        return to_int(exit_code::usage);
     } catch (const std::bad_alloc&) {
         says.error("out of memory");
         return to_int(exit_code::temporary);

@@ -2,6 +2,7 @@
 
 #include <cli/command_line.hpp>
 #include <console/terminal.hpp>
+#include <task_format/queue_type.hpp>
 
 #include <taskwire/client_options.hpp>
 
@@ -12,7 +13,6 @@
 
 namespace taskwire::tools {
 
-enum class queue_type { quorum, classic };
 /// The value of --reconnect: how long to go on without a connection; absent: for ever.
 struct reconnect_choice {
     std::optional<std::chrono::milliseconds> at_most = {};

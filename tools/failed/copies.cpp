@@ -1,7 +1,7 @@
 #include <failed/copies.hpp>
 
-#include <failed/failed_task.hpp>
-#include <failed/run_marks.hpp>
+#include <task_format/headers.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <taskwire/wire.hpp>
 
@@ -28,17 +28,16 @@ message_copy copy_for_retry(const delivery& task, std::string_view id, std::stri
 /// A message_copy drops the dead-letter history, so what it tells is noted as a worker does it.
 message_copy copy_to_keep(const delivery& task, std::string_view login) {
     message_copy copy(task.properties(), "", login);
-    const failed_task about = describe(task);
+    const failure_record about = failure_of(task);
     if (!about.error.empty())
-        append_if_absent(copy.headers(), "task-error", about.error);
+        append_if_absent(copy.headers(), error_header, about.error);
     if (about.failed_at_s != 0)
-        append_if_absent(copy.headers(), "task-failed-at", timestamp{about.failed_at_s});
+        append_if_absent(copy.headers(), failed_at_header, timestamp{about.failed_at_s});
     return copy;
 }
 
 bool is_altered_by_copying(const delivery& task, std::string_view login) {
-    return task.headers().find("x-death").has_value() ||
-           task.properties().user_id.value_or(login) != login;
+    return was_dead_lettered(task) || task.properties().user_id.value_or(login) != login;
 }
 
 /// A copy that may be too large is sent alone, so that its second attempt keeps its place.
@@ -53,7 +52,7 @@ asio::awaitable<void> publish_copy(carrier& by, std::string_view queue, message_
     co_await by.drain();
     auto outcome = co_await by.publish(queue, copy, body);
     if (outcome.code() == errc::header_exceeds_frame_max) {
-        copy.headers().erase(marks_header);
+        copy.headers().erase(seen_by_header);
         auto again = co_await by.publish(queue, copy, body);
         outcome = std::move(again);
     }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <broker/carrier.hpp>
-#include <broker/message_copy.hpp>
+#include <task_format/message_copy.hpp>
 
 #include <taskwire/message.hpp>
 

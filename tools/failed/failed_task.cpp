@@ -1,10 +1,11 @@
 #include <failed/failed_task.hpp>
 
-#include <broker/message_copy.hpp>
-#include <broker/message_id.hpp>
-#include <broker/table_json.hpp>
-#include <broker/task_line.hpp>
-#include <failed/run_marks.hpp>
+#include <encoding/table_json.hpp>
+#include <task_format/headers.hpp>
+#include <task_format/message_copy.hpp>
+#include <task_format/message_id.hpp>
+#include <task_format/task_line.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -13,40 +14,13 @@
 #include <algorithm>
 #include <ctime>
 #include <string_view>
+#include <utility>
 
 namespace taskwire::tools::failed {
 
 namespace {
 
 using json = nlohmann::ordered_json;
-
-/// The end of the year 9999. Some senders count nanoseconds, which gives no date.
-constexpr std::uint64_t date_max_s = 253'402'300'799;
-
-std::string text_in(table_view fields, std::string_view name) {
-    const auto found = fields.find(name);
-    return std::string(found ? found->as_string().value_or("") : "");
-}
-
-std::optional<std::int64_t> integer_in(table_view fields, std::string_view name) {
-    const auto found = fields.find(name);
-    return found ? found->as_integer() : std::nullopt;
-}
-
-std::uint64_t time_in(table_view fields, std::string_view name) {
-    const auto found = fields.find(name);
-    const auto time = found ? found->as_timestamp() : std::nullopt;
-    return time && time->seconds <= date_max_s ? time->seconds : 0;
-}
-
-/// The last time that a broker gave the message up: it lists that first.
-std::optional<table_view> last_death(table_view headers) {
-    const auto found = headers.find("x-death");
-    const auto deaths = found ? found->as_array() : std::nullopt;
-    if (!deaths || deaths->empty())
-        return std::nullopt;
-    return (*deaths->begin()).as_table();
-}
 
 std::string utc(std::uint64_t since_1970_s) {
     return fmt::format("{:%FT%TZ}", fmt::gmtime(static_cast<std::time_t>(since_1970_s)));
@@ -81,32 +55,18 @@ std::string start_of(std::string_view body) {
 
 failed_task describe(const delivery& task) {
     const auto properties = task.properties();
-    const table_view headers = properties.headers.value_or(table_view{});
     failed_task result;
     result.id = message_id_of(properties).value_or("");
     if (result.id.empty())
         result.id = sha256_hex(task.body());
     result.body_size = task.body().size();
     result.body_start = start_of(task.body());
-    if (const auto attempts = integer_in(headers, "task-attempt"))
-        result.attempts = static_cast<std::uint64_t>(*attempts);
-    if (const auto status = integer_in(headers, "task-exit"))
-        result.exit_status = static_cast<int>(*status);
-    result.error = text_in(headers, "task-error");
-    result.failed_at_s = time_in(headers, "task-failed-at");
-    if (result.failed_at_s == 0)
-        result.failed_at_s = time_in(headers, "task-first-failed-at");
-    const auto death = result.error.empty() ? last_death(headers) : std::nullopt;
-    if (death) {
-        result.error = fmt::format("the broker gave it up in '{}': {}", text_in(*death, "queue"),
-                                   text_in(*death, "reason"));
-        result.failed_at_s = time_in(*death, "time");
-    }
+    failure_record failure = failure_of(task);
+    result.error = std::move(failure.error);
+    result.failed_at_s = failure.failed_at_s;
+    result.attempts = failure.attempts;
+    result.exit_status = failure.exit_status;
     return result;
-}
-
-std::string source_queue_of(const delivery& task) {
-    return text_in(task.headers(), "task-queue");
 }
 
 json to_json(const failed_task& task) {
@@ -125,7 +85,7 @@ json details_of(const delivery& task) {
     json object = to_json(describe(task));
     add_properties(object, properties);
     json headers = tools::to_json(properties.headers.value_or(table_view{}));
-    for (const std::string_view ours : {sequence_header, marks_header})
+    for (const std::string_view ours : {sequence_header, seen_by_header})
         headers.erase(std::string(ours));
     object["headers"] = std::move(headers);
     return object;

@@ -27,10 +27,6 @@ inline constexpr std::size_t body_start_size_max = 32;
 
 failed_task describe(const delivery& task);
 
-/// The queue in which the task failed, for several may share a failed queue; "" if no worker has
-/// noted it.
-std::string source_queue_of(const delivery& task);
-
 /// One object for `ls --json`.
 nlohmann::ordered_json to_json(const failed_task& task);
 

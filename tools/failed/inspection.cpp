@@ -1,10 +1,11 @@
 #include <failed/inspection.hpp>
 
-#include <broker/queue_plan.hpp>
-#include <scheduler/delay.hpp>
 #include <failed/listing.hpp>
 #include <io/descriptor.hpp>
 #include <io/escalate.hpp>
+#include <task_format/delay.hpp>
+#include <task_format/queue_plan.hpp>
+#include <task_format/task_parser.hpp>
 #include <units/number.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -246,14 +247,14 @@ asio::awaitable<void> inspection::read_all() {
 /// No method lists queues, so this asks for the retry queues that the options imply. The result is
 /// only a hint, so an error just ends the count.
 asio::awaitable<void> inspection::count_waiting() {
-    const auto times = with_delay_rungs(options_.retries.times);
+    const auto times = with_delay_queue_times(options_.retries.times);
     try {
         const table server = co_await client_.server_properties();
         std::vector<std::string> queues;
         for (const std::chrono::milliseconds time : times) {
-            queues.push_back(rung_of(options_.queue, time));
-            if (needs_high_priority_rungs(version_of(server)))
-                queues.push_back(rung_of(options_.queue, time, rung_priority::high));
+            queues.push_back(retry_queue_name(options_.queue, time));
+            if (needs_high_priority_retry_queues(version_of(server)))
+                queues.push_back(retry_queue_name(options_.queue, time, retry_priority::high));
         }
         for (const std::string& queue : queues) {
             const auto ready = co_await count_ready(client_, queue);

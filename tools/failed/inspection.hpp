@@ -1,7 +1,6 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/message_id.hpp>
 #include <console/reporter.hpp>
 #include <failed/options.hpp>
 #include <failed/queue_reader.hpp>
@@ -10,6 +9,7 @@
 #include <failed/run_marks.hpp>
 #include <io/end_signals.hpp>
 #include <io/wake_up.hpp>
+#include <task_format/message_id.hpp>
 
 #include <taskwire/client.hpp>
 

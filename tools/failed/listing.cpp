@@ -1,7 +1,7 @@
 #include <failed/listing.hpp>
 
-#include <broker/task_line.hpp>
 #include <failed/selection.hpp>
+#include <task_format/task_line.hpp>
 #include <units/size.hpp>
 
 #include <taskwire/printable.hpp>

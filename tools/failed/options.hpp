@@ -1,8 +1,8 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
-#include <scheduler/retry_delays.hpp>
 #include <failed/selection.hpp>
+#include <task_format/retry_delays.hpp>
 
 #include <cstddef>
 #include <optional>

@@ -1,5 +1,9 @@
 #include <failed/queue_reader.hpp>
 
+#include <broker/queue_stats.hpp>
+
+#include <taskwire/proto/growing_pause.hpp>
+
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
@@ -33,13 +37,12 @@ queue_reader::queue_reader(client on, std::string queue)
     : client_(std::move(on)), queue_(std::move(queue)) {}
 
 asio::awaitable<bool> queue_reader::open() {
-    const spec::queue::declare question{.queue = queue_, .passive = true};
     try {
-        const auto answer = co_await client_.request(question);
-        has_company_ = answer->consumer_count > 0;
+        const queue_counts counts = co_await read_queue_counts(client_, queue_);
+        has_company_ = counts.consumers > 0;
         // Zeros may also mean a quorum queue whose leader was too busy to answer.
-        if (answer->message_count > 0 || has_company_)
-            count_ = answer->message_count;
+        if (counts.ready > 0 || has_company_)
+            count_ = counts.ready;
     } catch (const error& fault) {
         if (fault.code() == reply_code::not_found)
             co_return false;
@@ -225,9 +228,8 @@ asio::awaitable<std::optional<read_task>> queue_reader::take(std::chrono::millis
 asio::awaitable<bool> queue_reader::is_queue_empty() {
     bool is_empty = true;
     for (int i = 0; i < 2 && is_empty; ++i) {
-        const spec::queue::declare question{.queue = queue_, .passive = true};
-        const auto answer = co_await pages_.back().from.request(question);
-        is_empty = answer->message_count == 0 && answer->consumer_count > 0;
+        const queue_counts counts = co_await read_queue_counts(pages_.back().from, queue_);
+        is_empty = counts.ready == 0 && counts.consumers > 0;
     }
     co_return is_empty;
 }
@@ -303,15 +305,14 @@ asio::awaitable<void> queue_reader::await_no_consumer() {
 /// False if it waits in vain: somebody takes them, or the broker does not tell.
 asio::awaitable<bool> queue_reader::await_ready(std::uint32_t count) {
     asio::steady_timer pause(client_.get_executor());
-    auto time = return_pause_first;
+    proto::growing_pause backoff(return_pause_first, return_pause_last);
     const auto end = std::chrono::steady_clock::now() + return_time_max;
     while (std::chrono::steady_clock::now() < end) {
         const auto ready = co_await count_now();
         if (!ready || *ready >= count)
             co_return ready.has_value();
-        pause.expires_after(time);
+        pause.expires_after(backoff.next());
         co_await pause.async_wait(asio::use_awaitable);
-        time = std::min(time * 2, return_pause_last);
     }
     co_return false;
 }

@@ -1,6 +1,7 @@
 #include <failed/run_marks.hpp>
 
-#include <broker/message_id.hpp>
+#include <task_format/message_id.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <cstddef>
 
@@ -11,17 +12,12 @@ namespace {
 constexpr std::size_t mark_size = 12; // the last group of a UUID: 48 random bits
 constexpr std::size_t mark_count_max = 3;
 
-std::string_view marks_in(table_view headers) {
-    const auto found = headers.find(marks_header);
-    return found ? found->as_string().value_or("") : "";
-}
-
 void prepend(table& headers, const std::string& mark) {
     const std::string_view older =
-        marks_in(headers.view()).substr(0, (mark_count_max - 1) * mark_size);
+        seen_by_of(headers.view()).substr(0, (mark_count_max - 1) * mark_size);
     const std::string marks = mark + std::string(older);
-    headers.erase(marks_header);
-    headers.append(marks_header, marks);
+    headers.erase(seen_by_header);
+    headers.append(seen_by_header, marks);
 }
 
 } // namespace
@@ -43,7 +39,7 @@ void run_marks::mark_retried(table& headers) const {
 }
 
 run_marks::origin run_marks::origin_of(table_view headers) const {
-    const std::string_view marks = marks_in(headers);
+    const std::string_view marks = seen_by_of(headers);
     if (marks.starts_with(kept_))
         return origin::kept;
     if (marks.starts_with(retried_))

@@ -1,14 +1,12 @@
 #pragma once
 
+#include <task_format/headers.hpp>
+
 #include <taskwire/table.hpp>
 
 #include <string>
-#include <string_view>
 
 namespace taskwire::tools::failed {
-
-/// Holds the marks of the last few runs of `failed` that published a task, the newest first.
-inline constexpr std::string_view marks_header = "task-seen-by";
 
 /// How a run of `failed` recognizes the tasks that it has published when they reach it again.
 /// Counting is not enough: a copy overtakes every unread task of a lower priority. Workers keep the

@@ -14,12 +14,6 @@
 
 namespace taskwire::tools {
 
-namespace {
-
-constexpr std::chrono::milliseconds exit_interval_max{100};
-
-} // namespace
-
 std::string explain_exec(const child_result& result) {
     std::string text;
     if (const std::string_view interpreter = result.interpreter; !interpreter.empty()) {
@@ -84,8 +78,7 @@ void child::process::look_for_exit() {
         ::waitid(P_PID, static_cast<id_t>(pid_), &state, WEXITED | WNOHANG | WNOWAIT);
     if (failed != 0 || state.si_pid != 0)
         return on_exit();
-    exit_timer_.expires_after(exit_interval_);
-    exit_interval_ = std::min(2 * exit_interval_, exit_interval_max);
+    exit_timer_.expires_after(exit_interval_.next());
     exit_timer_.async_wait([self = self_.lock()](const asio::error_code& error) {
         if (!error)
             self->look_for_exit();

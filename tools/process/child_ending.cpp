@@ -16,8 +16,6 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::chrono::milliseconds poll_interval_max{300};
-
 bool is_executable(const std::string& path) {
     return ::access(path.c_str(), X_OK) == 0;
 }
@@ -75,8 +73,7 @@ void child::process::await_session() {
         await_pipes();
         return;
     }
-    wait_timer_.expires_after(poll_interval_);
-    poll_interval_ = std::min(2 * poll_interval_, poll_interval_max);
+    wait_timer_.expires_after(poll_interval_.next());
     wait_timer_.async_wait([self = self_.lock()](const asio::error_code& error) {
         if (!error && self->stage_ == stage::lingering)
             self->await_session();

@@ -6,6 +6,8 @@
 #include <process/output_pipe.hpp>
 #include <process/spawn.hpp>
 
+#include <taskwire/proto/growing_pause.hpp>
+
 #include <asio/posix/stream_descriptor.hpp>
 #include <asio/steady_timer.hpp>
 
@@ -91,10 +93,12 @@ class child::process {
     output_pipe err_;
     std::vector<output_pipe*> unread_; // until read_on()
     asio::steady_timer exit_timer_;    // to the next look for its exit, without a pidfd
-    std::chrono::milliseconds exit_interval_{1};
+    proto::growing_pause exit_interval_{std::chrono::milliseconds{1},
+                                        std::chrono::milliseconds{100}};
     asio::steady_timer stop_timer_; // to TERM, then to KILL
     asio::steady_timer wait_timer_; // after the exit: for the session, then the pipes
-    std::chrono::milliseconds poll_interval_{10};
+    proto::growing_pause poll_interval_{std::chrono::milliseconds{10},
+                                        std::chrono::milliseconds{300}};
     clock::time_point started_at_;
     clock::time_point killed_at_ = clock::time_point::max();
     pid_t pid_ = 0;

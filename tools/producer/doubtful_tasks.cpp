@@ -12,9 +12,6 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-constexpr std::chrono::milliseconds try_pause_first{100};
-constexpr std::chrono::milliseconds try_pause_last{30'000};
-
 bool is_nacked(const doubtful_tasks::task& what) {
     return what.outcome.what() == publish_outcome::kind::nacked;
 }
@@ -70,13 +67,12 @@ asio::awaitable<void> doubtful_tasks::prepare_another_try() {
     const bool was_in_vain = std::any_of(
         tasks_.begin(), tasks_.end(), [](const task& each) { return each.last == attempt::blind; });
     if (!was_in_vain || answer_ == answer::filled) {
-        pause_ = {};
+        backoff_.reset();
     } else {
         const error silence(failure{make_error_code(errc::request_timed_out)});
         if (!watch_.may_await_queue(silence))
             throw silence;
-        pause_ = std::clamp(pause_ * 2, try_pause_first, try_pause_last);
-        co_await never_woken_.wait_for(pause_);
+        co_await never_woken_.wait_for(backoff_.next());
     }
     co_await tell_.change_channel();
 }

@@ -4,6 +4,7 @@
 #include <io/wake_up.hpp>
 
 #include <taskwire/client.hpp>
+#include <taskwire/proto/growing_pause.hpp>
 #include <taskwire/publish_outcome.hpp>
 
 #include <chrono>
@@ -77,7 +78,7 @@ class doubtful_tasks {
     int asked_ = 0;
     answer answer_ = answer::none;
     wake_up never_woken_;
-    std::chrono::milliseconds pause_{};
+    proto::growing_pause backoff_{std::chrono::milliseconds{100}, std::chrono::seconds{30}};
 };
 
 } // namespace taskwire::tools::producer

@@ -1,14 +1,12 @@
 #include <producer/json_object.hpp>
 
 #include <cli/option_value.hpp>
-#include <producer/common_json.hpp>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -53,7 +51,7 @@ std::string cause_in(std::string_view what) {
 }
 
 bool precedes_value(char each) {
-    return each == ':' || is_json_space(each);
+    return std::string_view(": \t\r\n").find(each) != std::string_view::npos;
 }
 
 /// A handler for the events of nlohmann::json::sax_parse(). Each returns false to stop it.
@@ -64,8 +62,7 @@ class object_splitter {
         out_.clear();
     }
 
-    bool split_common() { return common_json(read_, line_.data() + line_.size(), *this).read(); }
-    std::optional<line_fault> split_any() {
+    std::optional<line_fault> split() {
         const char* end = line_.data() + line_.size();
         nlohmann::json::sax_parse(watched_iterator{&read_}, watched_iterator{&end}, this);
         return std::move(fault_);
@@ -87,7 +84,7 @@ class object_splitter {
     }
     bool string(std::string_view value) {
         if (depth_ == 1)
-            out_.members.back().text = lasting(value);
+            out_.members.back().text = out_.keep(value);
         return end_value(value);
     }
     static bool binary(const nlohmann::json::binary_t& /*not in JSON*/) { return false; }
@@ -107,7 +104,7 @@ class object_splitter {
                 return refuse(R"(too many fields; a task's data belong into "body")");
             while (line_[mark_] != '"')
                 ++mark_;
-            out_.members.push_back({.name = lasting(name), .at = mark_});
+            out_.members.push_back({.name = out_.keep(name), .at = mark_});
             for (mark_ = offset(); mark_ < line_.size() && precedes_value(line_[mark_]);)
                 ++mark_;
         } else if (!headers_.empty()) {
@@ -135,13 +132,6 @@ class object_splitter {
     };
 
     std::size_t offset() const { return static_cast<std::size_t>(read_ - line_.data()); }
-
-    /// A text outside of the line ends with its event.
-    std::string_view lasting(std::string_view text) {
-        const std::less<> before;
-        return before(line_.data(), text.data()) && before(text.data(), read_) ? text
-                                                                               : out_.keep(text);
-    }
 
     bool refuse(std::string text) {
         fault_ = {depth_ == 0 ? 0 : offset() - 1, std::move(text)};
@@ -223,12 +213,10 @@ class object_splitter {
 
 std::optional<line_fault> split_object(std::string_view line, std::size_t frame_max,
                                        json_object& out) {
-    if (object_splitter(line, frame_max, out).split_common())
-        return std::nullopt;
     // The parser would take it for the end, and never see the rest.
     if (const std::size_t at = line.find('\0'); at != std::string_view::npos)
         return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
-    return object_splitter(line, frame_max, out).split_any();
+    return object_splitter(line, frame_max, out).split();
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {

@@ -32,7 +32,7 @@ struct json_member {
     bool is_number() const { return source[0] == '-' || (source[0] >= '0' && source[0] <= '9'); }
 };
 
-/// The members of an object, and those of their bytes that the line does not have as they are.
+/// The members of an object, and the storage for their decoded names and values.
 class json_object {
   public:
     std::vector<json_member> members;

@@ -1,11 +1,12 @@
 #include <producer/json_task.hpp>
 
-#include <broker/base64.hpp>
-#include <broker/message_copy.hpp>
-#include <broker/task_line.hpp>
 #include <cli/nearest_name.hpp>
 #include <cli/option_value.hpp>
+#include <encoding/base64.hpp>
 #include <producer/original_values.hpp>
+#include <task_format/headers.hpp>
+#include <task_format/message_copy.hpp>
+#include <task_format/task_line.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>
@@ -201,7 +202,7 @@ std::string json_task_reader::read_headers(const json_member& member) {
         return R"(must be an object, such as {"name":"value"})";
     table kept;
     for (const auto& [name, value] : member.fields) {
-        if (name == "CC" || name == "BCC")
+        if (name == cc_header || name == bcc_header)
             return "CC and BCC route a task to further queues; use --cc or --bcc";
         if (!is_dropped_from_copies(name))
             kept.append(name, value);

@@ -1,7 +1,8 @@
 #pragma once
 
 #include <producer/json_object.hpp>
-#include <producer/postponement.hpp>
+#include <producer/options.hpp>
+#include <task_format/message_builder.hpp>
 
 #include <taskwire/spec.gen.hpp>
 
@@ -12,14 +13,6 @@
 #include <string_view>
 
 namespace taskwire::tools::producer {
-
-/// What a task has of its own. For all that is absent here, the options hold.
-struct own_settings {
-    spec::basic::properties properties;
-    std::optional<std::string_view> routing_key;
-    task_start start;
-    bool has_any = false;
-};
 
 /// A reader for the tasks of --jsonl; docs/json-lines.md has the fields. It does no I/O.
 /// *Lifetimes*: the options are borrowed. body() and settings() refer to the line and the reader,
@@ -33,7 +26,7 @@ class json_task_reader {
     std::optional<line_fault> read(std::string_view line);
 
     std::string_view body() const { return body_; }
-    const own_settings& settings() const { return own_; }
+    const task_overrides& settings() const { return own_; }
 
   private:
     // Each returns what is wrong, "" if nothing is.
@@ -55,7 +48,7 @@ class json_task_reader {
     std::string_view body_;
     bool has_body_ = false;
     std::size_t timed_at_ = 0; // the place of the last field with a time
-    own_settings own_;
+    task_overrides own_;
 };
 
 } // namespace taskwire::tools::producer

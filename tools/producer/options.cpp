@@ -1,10 +1,10 @@
 #include <producer/options.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <broker/work_queue_name.hpp>
 #include <cli/takes.hpp>
-#include <scheduler/delay.hpp>
 #include <producer/delimiter.hpp>
+#include <task_format/delay.hpp>
+#include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
 #include <units/time_point.hpp>
@@ -234,7 +234,11 @@ void check_delay(producer_options& out) {
     const char* const name = out.delay ? "--delay" : "--at";
     if (const std::string fault = fault_of_delay(out, name); !fault.empty())
         throw usage_error(fault);
-    plan_rungs(out.queue, delay_rungs()); // throws if a name is too long
+    try {
+        plan_retry_queues(out.queue, delay_queue_times());
+    } catch (const queue_name_error& too_long) {
+        throw usage_error(too_long.what());
+    }
     if (out.begin_at && *out.begin_at < std::chrono::system_clock::now())
         out.shared.warnings.emplace_back("--at is in the past: the tasks may begin at once");
 }

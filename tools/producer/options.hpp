@@ -3,12 +3,12 @@
 #include <cli/shared_options.hpp>
 
 #include <producer/records.hpp>
+#include <task_format/message_builder.hpp>
 
 #include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace taskwire::tools::producer {
@@ -16,23 +16,7 @@ namespace taskwire::tools::producer {
 inline constexpr reconnect_choice reconnect_default{std::chrono::seconds{60}};
 
 enum class input_kind { bodies, files, standard_input };
-enum class id_choice { uuid, sha256, line };
 enum class print_choice { none, id, json };
-
-/// The properties that every task gets besides its body and its id.
-struct task_properties {
-    std::vector<std::pair<std::string, std::string>> headers;
-    std::vector<std::string> cc; // further routing keys
-    std::vector<std::string> bcc;
-    std::string type; // here and below: "" = absent
-    std::string content_type;
-    std::string correlation_id;
-    std::string reply_to;
-    std::string app_id;
-    std::optional<std::uint8_t> priority;
-    std::optional<std::chrono::milliseconds> ttl;
-    bool transient = false;
-};
 
 /// The command line of taskwire-producer.
 struct producer_options {
@@ -64,6 +48,10 @@ struct producer_options {
     std::string rejects;                     // a file; "" = none
     print_choice print = print_choice::none;
 };
+
+inline task_start start_of(const producer_options& options) {
+    return {options.delay, options.begin_at};
+}
 
 /// Parses the arguments, without the program's name, and the environment.
 /// Returns the text that --help or --version asks for; nothing if `out` is filled.

@@ -1,7 +1,7 @@
 #include <producer/original_values.hpp>
 
-#include <broker/json_text.hpp>
-#include <broker/table_json.hpp>
+#include <encoding/json_text.hpp>
+#include <encoding/table_json.hpp>
 
 #include <nlohmann/json.hpp>
 

@@ -22,6 +22,15 @@ constexpr std::size_t congestion_size = std::size_t{1} << 20U; // of output: the
 constexpr std::chrono::seconds reader_patience{2};             // after INT or TERM
 constexpr const char* too_large = "it is larger than --max-size";
 
+task_defaults defaults_of(const producer_options& options) {
+    return {.queue = options.queue,
+            .exchange = options.exchange,
+            .routing_key = options.routing_key,
+            .id = options.id,
+            .properties = options.properties,
+            .start = start_of(options)};
+}
+
 } // namespace
 
 producer::producer(asio::io_context& io, const producer_options& options, const connect_options& to,
@@ -36,7 +45,8 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       changed_(strand_),
       progress_(strand_, says),
       watch_(strand_, says, context_, options.shared.reconnect.value_or(reconnect_default)),
-      properties_(options.properties),
+      messages_(defaults_of(options),
+                [this](auto time, auto priority) { return high_priority_.choose(time, priority); }),
       json_(options, to.protocol.frame_max),
       tracker_([this](const tracked_task& task, task_fate fate) { on_settled(task, fate); }),
       doubtful_(strand_, watch_, options.queue,
@@ -44,9 +54,6 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
                  [this](const error& why) { on_lost(advise(why, context_)); },
                  [this] { return change_channel(); }}) {
     to_.on_blocked = [this](bool blocked, std::string_view reason) { on_blocked(blocked, reason); };
-    method_.exchange = options.exchange ? std::string_view{*options.exchange} : std::string_view{};
-    method_.routing_key = options.exchange ? options.routing_key : options.queue;
-    method_.mandatory = true;
 }
 
 int producer::run() {
@@ -166,6 +173,22 @@ asio::awaitable<void> producer::publish_input() {
     return publish_stdin();
 }
 
+template <class Body>
+void producer::submit(Body body, tracked_task task, const task_overrides* overrides) {
+    const task_message message = messages_.build(
+        {.body = body, .line = task.line, .file = task.file, .overrides = overrides},
+        std::chrono::system_clock::now());
+    last_line_ = task.line;
+    task.size = body.size();
+    if (message.has_own_route)
+        task.routing_key = message.method.routing_key;
+    if (options_.print != print_choice::none)
+        task.id = message.id;
+    const std::uint64_t key = tracker_.add(std::move(task));
+    publisher_.publish(message.method, message.properties, std::move(body),
+                       [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
+}
+
 asio::awaitable<void> producer::publish_bodies() {
     std::uint64_t number = 0;
     for (const std::string& body : options_.bodies) {
@@ -267,7 +290,8 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
         if (options_.jsonl && !each.too_large && !is_stopped()) {
             fault = json_.read(each.body);
             if (!fault && lacks_rung(json_.settings()))
-                co_await add_rungs(start_for(&json_.settings()), priority_for(&json_.settings()));
+                co_await add_rungs(messages_.start_for(&json_.settings()),
+                                   messages_.priority_for(&json_.settings()));
         }
         if (is_full(each.body.size()))
             co_await await_room(each.body.size());

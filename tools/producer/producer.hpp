@@ -3,7 +3,6 @@
 #include <broker/advice.hpp>
 #include <broker/connection_watch.hpp>
 #include <broker/high_priority_rungs.hpp>
-#include <broker/message_id.hpp>
 #include <console/rate_meter.hpp>
 #include <console/reporter.hpp>
 #include <console/status_ticker.hpp>
@@ -14,10 +13,10 @@
 #include <producer/doubtful_tasks.hpp>
 #include <producer/json_task.hpp>
 #include <producer/options.hpp>
-#include <producer/property_builder.hpp>
 #include <producer/rejects_file.hpp>
 #include <producer/results.hpp>
 #include <producer/tracker.hpp>
+#include <task_format/message_builder.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/publisher.hpp>
@@ -74,13 +73,17 @@ class producer {
     asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
     asio::awaitable<void> await_room(std::size_t size);
     asio::awaitable<void> await_end();
+    /// Body: a view, or a string, which is not copied if it is large.
+    /// `overrides`: what the task's line of --jsonl sets, or null.
+    template <class Body>
+    void submit(Body body, tracked_task task, const task_overrides* overrides = nullptr);
 
     // producer_target.cpp: where the tasks go
     asio::awaitable<void> find_target();
     asio::awaitable<bool> open_at_target();
     asio::awaitable<void> find_queue();
     asio::awaitable<void> prepare_rungs(task_start start, std::optional<std::uint8_t> priority);
-    bool lacks_rung(const own_settings& task) const;
+    bool lacks_rung(const task_overrides& task) const;
     asio::awaitable<void> add_rungs(task_start start, std::optional<std::uint8_t> priority);
     asio::awaitable<void> find_copied_queues();
     asio::awaitable<void> look_for_moved_tasks();
@@ -88,15 +91,6 @@ class producer {
     bool is_full(std::size_t size) const;
     bool is_stopped() const { return input_ == input_state::stopped; }
     bool is_unread() const { return (output_ && output_->pending() > 0) || rejects_.pending() > 0; }
-
-    // producer_messages.cpp: a task becomes a message
-    /// `own`: what the task's line of --jsonl sets, or null.
-    task_start start_for(const own_settings* own) const;
-    std::optional<std::uint8_t> priority_for(const own_settings* own) const;
-    std::string make_id(std::string_view body, std::uint64_t line);
-    /// Body: a view, or a string, which is not copied if it is large.
-    template <class Body>
-    void submit(Body body, tracked_task task, const own_settings* own = nullptr);
 
     // producer_outcomes.cpp: outcomes, and the end
     void refuse_line(std::string_view line, const line_fault& fault, tracked_task task);
@@ -147,12 +141,10 @@ class producer {
     connection_watch watch_;
     client client_;
     publisher publisher_;
-    property_builder properties_;
+    message_builder messages_;
     json_task_reader json_;
-    uuid_source uuids_;
     task_tracker tracker_;
     doubtful_tasks doubtful_;
-    spec::basic::publish method_;
     std::optional<std::chrono::milliseconds> longest_rung_; // it and all shorter ones are prepared
     high_priority_rungs high_priority_{options_.queue, true, says_};
 

@@ -154,7 +154,7 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
     if (is_about_message(outcome)) {
         const std::string header =
             !options_.jsonl && outcome.code() == errc::header_exceeds_frame_max
-                ? properties_.describe_largest_header()
+                ? messages_.describe_largest_header()
                 : std::string{};
         complain(fmt::format("{}: {}", who, header.empty() ? outcome.text() : header));
         return task_fate::refused;

@@ -1,10 +1,10 @@
 #include <producer/producer.hpp>
 
 #include <broker/broker_version.hpp>
-#include <broker/queue_plan.hpp>
+#include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
-#include <cli/usage_error.hpp>
-#include <producer/postponement.hpp>
+#include <task_format/postponement.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <fmt/format.h>
 
@@ -47,13 +47,13 @@ asio::awaitable<bool> producer::open_at_target() {
         co_return false;
     co_await open_publisher();
     const publisher opened = std::exchange(publisher_, {});
-    const spec::exchange::declare exchange{.exchange = method_.exchange, .passive = true};
-    const spec::queue::declare queue{.queue = options_.queue, .passive = true};
     try {
-        if (options_.exchange)
+        if (options_.exchange) {
+            const spec::exchange::declare exchange{.exchange = *options_.exchange, .passive = true};
             co_await opened.request(exchange);
-        else
-            co_await opened.request(queue);
+        } else {
+            co_await read_queue_counts(opened, options_.queue);
+        }
     } catch (const error& fault) {
         const bool is_missing = fault.code() == reply_code::not_found && !is_away(fault);
         if (!is_missing && fault.code() != reply_code::access_refused)
@@ -87,8 +87,8 @@ asio::awaitable<void> producer::find_queue() {
 /// tell.
 asio::awaitable<void> producer::prepare_rungs(task_start start,
                                               std::optional<std::uint8_t> priority) {
-    const auto times = needed_rungs(start, std::chrono::system_clock::now());
-    const std::vector<planned_queue> rungs = plan_rungs(options_.queue, times);
+    const auto times = needed_delay_queues(start, std::chrono::system_clock::now());
+    const std::vector<planned_queue> rungs = plan_retry_queues(options_.queue, times);
     if (!rungs.empty()) {
         const table server = co_await client_.server_properties();
         if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
@@ -117,13 +117,13 @@ asio::awaitable<void> producer::prepare_rungs(task_start start,
         longest_rung_ = times.back();
 }
 
-bool producer::lacks_rung(const own_settings& task) const {
-    const task_start start = start_for(&task);
+bool producer::lacks_rung(const task_overrides& task) const {
+    const task_start start = messages_.start_for(&task);
     if (!start.is_given())
         return false;
-    const auto rung = postpone(start, std::chrono::system_clock::now()).rung;
-    return rung > longest_rung_ ||
-           (rung && is_high_priority(priority_for(&task)) && !high_priority_.is_prepared(*rung));
+    const auto rung = postpone(start, std::chrono::system_clock::now()).retry_queue;
+    return rung > longest_rung_ || (rung && is_high_priority(messages_.priority_for(&task)) &&
+                                    !high_priority_.is_prepared(*rung));
 }
 
 /// For a line of --jsonl that needs another rung than all before it. Earlier tasks are settled
@@ -140,8 +140,8 @@ asio::awaitable<void> producer::add_rungs(task_start start, std::optional<std::u
         co_await watch_.repeat_until_done(std::move(prepare));
     } catch (const error& fault) {
         on_lost(advise(fault, context_));
-    } catch (const usage_error& too_long) {
-        fail({too_long.what(), "delayed tasks need a QUEUE with a shorter name", too_long.code()});
+    } catch (const queue_name_error& too_long) {
+        fail({too_long.what(), "delayed tasks need a QUEUE with a shorter name", exit_code::usage});
     }
     if (fault_)
         stop();

@@ -1,7 +1,7 @@
 #include <producer/results.hpp>
 
-#include <broker/base64.hpp>
-#include <broker/json_text.hpp>
+#include <encoding/base64.hpp>
+#include <encoding/json_text.hpp>
 
 #include <taskwire/printable.hpp>
 

@@ -1,19 +1,13 @@
 #pragma once
 
+#include <task_format/crash_marks.hpp>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 
 namespace taskwire::tools::scheduling {
-
-/// What a delivery tells of the task's lost runs: those that ended without a result, because the
-/// worker died or the broker took the task back.
-struct lost_run_marks {
-    bool is_redelivered = false;
-    std::uint64_t noted = 0;                  // in the task itself, by the worker that copied it
-    std::optional<std::uint64_t> counted = 0; // by its queue since then; nothing: it does not count
-};
 
 struct lost_run_count {
     std::uint64_t count = 0;
@@ -40,7 +34,7 @@ class crash_evidence {
     void on_connection_lost() { row_ = row_max; }
 
     /// Call it for each delivery that is not known here. At `limit` lost runs, ≥ 1, a task fails.
-    lost_run_count judge(const lost_run_marks& told, std::uint64_t limit) {
+    lost_run_count judge(const crash_marks& told, std::uint64_t limit) {
         row_ = told.is_redelivered ? row_ + 1 : 0;
         const bool is_of_outage = row_ > row_max;
         if (!told.counted) {

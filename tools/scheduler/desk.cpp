@@ -1,6 +1,6 @@
 #include <scheduler/desk.hpp>
 
-#include <scheduler/delay.hpp>
+#include <task_format/delay.hpp>
 
 #include <algorithm>
 #include <utility>
@@ -102,9 +102,9 @@ void desk::delay(held_task& task) {
         return give_back(task, {});
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(task.wakes_at - now_);
     const delay_step next = next_delay_step(std::min(left, task.facts.delay.step_max));
-    if (next.what == delay_step::kind::none)
+    if (next.kind == delay_step_kind::none)
         return receive(task);
-    if (next.what == delay_step::kind::pause || !may_copy_) {
+    if (next.kind == delay_step_kind::pause || !may_copy_) {
         task.attempts = {};
     } else if (task.attempts.is_due(now_)) {
         task.copy.rung = next.time;

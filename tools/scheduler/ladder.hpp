@@ -1,7 +1,7 @@
 #pragma once
 
 #include <scheduler/exit_statuses.hpp>
-#include <scheduler/retry_delays.hpp>
+#include <task_format/retry_delays.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -21,7 +21,7 @@ enum class next_step {
 /// What counts when a run has failed.
 struct failed_run {
     std::uint64_t attempt = 1;           // its number; a lost run has none of its own
-    std::uint64_t lost_runs = 0;         // see lost_run_marks
+    std::uint64_t lost_runs = 0;         // see crash_marks
     std::optional<int> exit_status = {}; // as in a shell
     bool may_succeed = true;             // false: it would fail each time
 };

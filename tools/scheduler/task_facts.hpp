@@ -1,8 +1,8 @@
 #pragma once
 
 #include <scheduler/crash_evidence.hpp>
-#include <scheduler/delay.hpp>
 #include <scheduler/finished_tasks.hpp>
+#include <task_format/delay.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -20,7 +20,7 @@ using delivery_number = std::uint64_t;
 struct task_facts {
     std::string id = {}; // its message_id; else one that the worker has given it
     task_identity identity = {};
-    lost_run_marks told = {};
+    crash_marks told = {};
     bool is_again = false;  // it may have begun to run before
     std::string lease = {}; // the queue of the lease that it has come back from, if there is one
     delay_left delay = {};

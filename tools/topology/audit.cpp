@@ -1,8 +1,8 @@
 #include <topology/audit.hpp>
 
-#include <broker/queue_plan.hpp>
-#include <scheduler/delay.hpp>
 #include <io/escalate.hpp>
+#include <task_format/delay.hpp>
+#include <task_format/queue_plan.hpp>
 #include <topology/definitions.hpp>
 #include <topology/unused_rungs.hpp>
 #include <units/duration.hpp>
@@ -25,10 +25,10 @@ std::string doubt(const std::string& queue) {
     return fmt::format("nobody can tell whether tasks are in '{}': you may not read it", queue);
 }
 
-std::vector<rung_priority> priorities_of(const topology_options& options) {
+std::vector<retry_priority> priorities_of(const topology_options& options) {
     if (options.has_priorities)
-        return {rung_priority::normal, rung_priority::high};
-    return {rung_priority::normal};
+        return {retry_priority::normal, retry_priority::high};
+    return {retry_priority::normal};
 }
 
 } // namespace
@@ -95,9 +95,9 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
     std::vector<planned_queue> result;
     result.push_back(plan_work_queue(options_.queue, options_.shared.type, options_.failed_queue));
     result.push_back(plan_failed_queue(options_.failed_queue, version_of(server)));
-    for (const rung_priority priority : priorities_of(options_)) {
-        std::vector<planned_queue> rungs =
-            plan_rungs(options_.queue, with_delay_rungs(options_.retries.times), priority);
+    for (const retry_priority priority : priorities_of(options_)) {
+        std::vector<planned_queue> rungs = plan_retry_queues(
+            options_.queue, with_delay_queue_times(options_.retries.times), priority);
         std::move(rungs.begin(), rungs.end(), std::back_inserter(result));
     }
     co_return result;
@@ -186,8 +186,8 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused() {
     std::vector<rung> result;
     std::vector<std::string> names;
     for (const auto time : unused_times(options_.retries.times, options_.former_delays))
-        for (const rung_priority priority : priorities_of(options_))
-            names.push_back(rung_of(options_.queue, time, priority));
+        for (const retry_priority priority : priorities_of(options_))
+            names.push_back(retry_queue_name(options_.queue, time, priority));
     for (std::string& name : names) {
         const queue_answer answer = co_await survey(carrier_, name);
         if (const auto* counts = std::get_if<queue_counts>(&answer))

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
 #include <console/reporter.hpp>
+#include <task_format/queue_plan.hpp>
 #include <topology/options.hpp>
 
 #include <taskwire/client.hpp>

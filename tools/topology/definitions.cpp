@@ -1,7 +1,7 @@
 #include <topology/definitions.hpp>
 
 #include <broker/advice.hpp>
-#include <broker/table_json.hpp>
+#include <encoding/table_json.hpp>
 
 #include <fmt/format.h>
 

@@ -1,6 +1,7 @@
 #pragma once
 
-#include <broker/queue_plan.hpp>
+#include <cli/shared_options.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <string>
 #include <vector>

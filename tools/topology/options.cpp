@@ -1,7 +1,7 @@
 #include <topology/options.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <cli/takes.hpp>
+#include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #include <topology/unused_rungs.hpp>
 
-#include <scheduler/delay.hpp>
+#include <task_format/delay.hpp>
 
 #include <algorithm>
 #include <iterator>
@@ -29,7 +29,7 @@ delays unused_times(const delays& retries, const delays& former) {
     candidates.insert(candidates.end(), former.begin(), former.end());
     std::sort(candidates.begin(), candidates.end());
     candidates.erase(std::unique(candidates.begin(), candidates.end()), candidates.end());
-    const delays used = with_delay_rungs(retries);
+    const delays used = with_delay_queue_times(retries);
     delays result;
     std::set_difference(candidates.begin(), candidates.end(), used.begin(), used.end(),
                         std::back_inserter(result));

@@ -1,6 +1,6 @@
 #include <worker/bodies.hpp>
 
-#include <broker/task_line.hpp>
+#include <task_format/task_line.hpp>
 
 #include <algorithm>
 #include <string_view>

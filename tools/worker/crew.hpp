@@ -1,10 +1,10 @@
 #pragma once
 
 #include <broker/carrier.hpp>
-#include <broker/message_id.hpp>
-#include <scheduler/desk.hpp>
 #include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
+#include <scheduler/desk.hpp>
+#include <task_format/message_id.hpp>
 #include <worker/bodies.hpp>
 #include <worker/hand.hpp>
 #include <worker/intake.hpp>

@@ -98,7 +98,7 @@ task_copy crew::copy_of(const taken_task& task, const scheduling::order::copy& w
     const delivery& original = *task.message;
     if (!what.failure) {
         const requeue_note note{
-            .lost_runs = what.lost_runs, .ran_for = what.ran_for, .origin = origin_of(original)};
+            .crashes = what.lost_runs, .ran_for = what.ran_for, .origin = origin_of(original)};
         return {original.properties(), note, task.id, by_.login()};
     }
     const scheduling::run_result& result = *what.failure;
@@ -111,8 +111,8 @@ task_copy crew::copy_of(const taken_task& task, const scheduling::order::copy& w
                             .origin = origin_of(original),
                             .stderr_tail = result.stderr_tail,
                             .retry_in = what.retry_in,
-                            .lost_runs = what.lost_runs,
-                            .is_again = is_redelivered(original)};
+                            .crashes = what.lost_runs,
+                            .is_redelivered = is_redelivered(original)};
     return {original.properties(), note, task.id, by_.login()};
 }
 

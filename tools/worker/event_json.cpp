@@ -87,8 +87,8 @@ std::string message_json(std::string_view level, std::string_view text, std::str
     return log_record(level, "message").text("message", text).text("remedy", remedy).line();
 }
 
-std::string event_json(const scheduling::task_event& what, const event_line& line, std::string_view queue,
-                       int verbosity) {
+std::string event_json(const scheduling::task_event& what, const event_line& line,
+                       std::string_view queue, int verbosity) {
     using enum scheduling::task_event::kind;
     constexpr std::array<std::string_view, 5> level_names{"", "debug", "info", "warning", "error"};
     const bool is_over = what.what == over;

@@ -13,7 +13,7 @@ namespace taskwire::tools::worker {
 std::string message_json(std::string_view level, std::string_view text, std::string_view remedy);
 
 /// `line` is what people are told of the event. Returns "" if it is not for this verbosity.
-std::string event_json(const scheduling::task_event& what, const event_line& line, std::string_view queue,
-                       int verbosity);
+std::string event_json(const scheduling::task_event& what, const event_line& line,
+                       std::string_view queue, int verbosity);
 
 } // namespace taskwire::tools::worker

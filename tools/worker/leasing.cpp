@@ -1,7 +1,7 @@
 #include <worker/leasing.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
+#include <task_format/queue_plan.hpp>
 #include <worker/task.hpp>
 
 #include <fmt/format.h>
@@ -57,7 +57,7 @@ asio::awaitable<void> leasing::declare(scheduling::lease_answer& answer) {
 asio::awaitable<bool> leasing::publish(const scheduling::order::lease& step, const delivery& task,
                                        const std::string& id) {
     const requeue_note note{
-        .lost_runs = step.lost_runs, .ran_for = step.ran_for, .origin = origin_of(task)};
+        .crashes = step.lost_runs, .ran_for = step.ran_for, .origin = origin_of(task)};
     task_copy copy(task.properties(), note, id, by_.login());
     copy.put_on_lease(step.queue, step.turn);
     copy.note_delay(step.delay);

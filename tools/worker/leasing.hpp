@@ -1,10 +1,10 @@
 #pragma once
 
 #include <broker/carrier.hpp>
-#include <broker/message_id.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/desk.hpp>
-#include <worker/task_copy.hpp>
+#include <task_format/message_id.hpp>
+#include <task_format/task_copy.hpp>
 
 #include <taskwire/message.hpp>
 

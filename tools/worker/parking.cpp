@@ -1,7 +1,7 @@
 #include <worker/parking.hpp>
 
-#include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <fmt/format.h>
 
@@ -22,7 +22,7 @@ parking::parking(carrier& by, parking_queues queues, reporter& say, handlers tel
 std::string parking::queue_of(const destination& where) const {
     switch (where.to) {
     case place::rung:
-        return rung_of(queues_.work, where.rung, where.priority);
+        return retry_queue_name(queues_.work, where.rung, where.priority);
     case place::failed_queue:
         return queues_.failed;
     case place::own_queue:
@@ -104,7 +104,7 @@ copy_result parking::judge_oversized(const destination& where) {
 /// Somebody has deleted the queue, unless it is a rung that was never there.
 copy_result parking::judge_return(const destination& where) {
     const std::string queue = queue_of(where);
-    if (where.priority == rung_priority::high) {
+    if (where.priority == retry_priority::high) {
         high_priority_.forget(where.rung);
         tell_.on_missing_rung(queue);
         return copy_result::not_kept;
@@ -139,7 +139,7 @@ copy_result parking::refuse(const advice& what) {
 /// the queue cannot be used.
 asio::awaitable<bool> parking::declare_once(destination where) {
     const std::string queue = queue_of(where);
-    if (where.to == place::own_queue || where.priority == rung_priority::high ||
+    if (where.to == place::own_queue || where.priority == retry_priority::high ||
         declared_.contains(queue))
         co_return true;
     if (!queues_.may_create) {
@@ -167,10 +167,10 @@ asio::awaitable<bool> parking::declare_once(destination where) {
 /// Returns how a queue of that name differs: it would keep tasks for another time, or lose them. An
 /// administrator may have declared the rungs of a user who may not: publishing will tell.
 asio::awaitable<std::string> parking::declare_rung(std::chrono::milliseconds time) {
-    const std::string queue = rung_of(queues_.work, time);
+    const std::string queue = retry_queue_name(queues_.work, time);
     std::optional<advice> refusal;
     try {
-        std::string difference = co_await declare(by_, plan_rung(queues_.work, time));
+        std::string difference = co_await declare(by_, plan_retry_queue(queues_.work, time));
         refused_.erase(queue);
         co_return difference;
     } catch (const error& fault) {

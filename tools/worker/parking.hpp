@@ -5,7 +5,7 @@
 #include <broker/high_priority_rungs.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/desk.hpp>
-#include <worker/task_copy.hpp>
+#include <task_format/task_copy.hpp>
 
 #include <chrono>
 #include <functional>
@@ -56,7 +56,7 @@ class parking {
 
     /// The desk names a rung by its time; which of the two it is depends on the task.
     struct destination : scheduling::order::copy {
-        rung_priority priority = rung_priority::normal;
+        retry_priority priority = retry_priority::normal;
     };
 
     std::string queue_of(const destination& where) const;

@@ -1,8 +1,8 @@
 #include <worker/queue_setup.hpp>
 
 #include <broker/broker_version.hpp>
-#include <broker/queue_plan.hpp>
 #include <broker/queues.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <fmt/format.h>
 

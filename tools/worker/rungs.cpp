@@ -1,7 +1,7 @@
 #include <worker/rungs.hpp>
 
 #include <broker/advice.hpp>
-#include <broker/queue_plan.hpp>
+#include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>
@@ -34,9 +34,10 @@ constexpr std::chrono::hours renewal_if_used{12};
 rungs::rungs(const std::string& queue, const std::vector<std::chrono::milliseconds>& times,
              reporter& say, std::string failed_queue, std::string remedy)
     : say_(say), failed_queue_(std::move(failed_queue)), remedy_(std::move(remedy)) {
-    for (const rung_priority priority : {rung_priority::normal, rung_priority::high})
+    for (const retry_priority priority : {retry_priority::normal, retry_priority::high})
         for (const std::chrono::milliseconds each : std::set(times.begin(), times.end()))
-            rungs_.push_back({each, priority, rung_of(queue, each, priority), rung_watch(each)});
+            rungs_.push_back(
+                {each, priority, retry_queue_name(queue, each, priority), rung_watch(each)});
 }
 
 void rungs::on_retry(const std::string& name, clock::time_point now,
@@ -129,9 +130,9 @@ void rungs::lose_all(rung& which, clock::time_point now) {
 
 asio::awaitable<bool> rungs::are_empty(carrier& by) {
     for (rung& each : rungs_) {
-        if (each.priority == rung_priority::high && each.is == state::unknown) {
+        if (each.priority == retry_priority::high && each.is == state::unknown) {
             const broker_version version = co_await by.version();
-            if (!needs_high_priority_rungs(version))
+            if (!needs_high_priority_retry_queues(version))
                 each.is = state::missing; // the broker would log the question as an error
         }
         if (each.is == state::missing)

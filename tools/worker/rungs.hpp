@@ -50,7 +50,7 @@ class rungs {
     enum class state { unknown, missing, there };
     struct rung {
         std::chrono::milliseconds time;
-        rung_priority priority;
+        retry_priority priority;
         std::string queue;
         rung_watch watch;
         waiting_tasks own = {};

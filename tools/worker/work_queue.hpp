@@ -1,8 +1,8 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/queue_plan.hpp>
-#include <scheduler/delay.hpp>
+#include <task_format/delay.hpp>
+#include <task_format/queue_plan.hpp>
 #include <worker/leasing.hpp>
 #include <worker/options.hpp>
 #include <worker/parking.hpp>
@@ -24,7 +24,7 @@ struct work_queue {
         : name(choice.name),
           failed(choice.failed),
           context(make_advice_context(say.tool(), by.broker(), name)),
-          waiting(name, with_delay_rungs(options.retries.delays.times), say, failed,
+          waiting(name, with_delay_queue_times(options.retries.delays.times), say, failed,
                   safe_policy(name, context.vhost)),
           copies(
               by, {name, failed, !options.shared.must_exist}, say,

@@ -9,8 +9,8 @@
 #include <set>
 #include <string>
 
-#include <scheduler/delay.hpp>
 #include <scheduler/queue_counts.hpp>
+#include <task_format/delay.hpp>
 
 #include <simulation/tasks/book.hpp>
 #include <simulation/tasks/delay_record.hpp>
@@ -37,7 +37,7 @@ struct message {
     std::uint64_t acquired_count = 0; ///< the same with those that were returned
     time_point expires_at = never;
     time_point ready_at = {};
-    std::optional<tools::rung_exit> death = {};
+    std::optional<tools::retry_queue_exit> death = {};
 };
 
 inline std::string rung_of(std::chrono::milliseconds time) {

@@ -78,9 +78,9 @@ void worker::on_delivery(std::size_t channel, broker::session by, const delivery
     if (what.not_before) {
         const auto by_clock =
             std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error);
-        facts.delay = tools::reckon_delay(
+        facts.delay = tools::remaining_delay(
             by_clock, options_.is_of_format_1 ? std::nullopt : what.delay, what.death);
-        what.record.on_delivery(book_.plan(what.task), what.death ? what.death->rung : 0ms,
+        what.record.on_delivery(book_.plan(what.task), what.death ? what.death->time : 0ms,
                                 by_clock, self_.now());
     }
     if (!options_.counts_deliveries)

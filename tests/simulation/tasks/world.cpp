@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <scheduler/delay.hpp>
+#include <task_format/delay.hpp>
 
 #include <simulation/tasks/worker.hpp>
 
@@ -120,7 +120,7 @@ class task_world {
                                     options_.is_broker_patient ? 0ms : ack_deadline,
                                     draw_rung_time_max()});
         std::vector<std::string> rungs;
-        for (const auto each : tools::with_delay_rungs(desk.retries.delays.times)) {
+        for (const auto each : tools::with_delay_queue_times(desk.retries.delays.times)) {
             rungs.push_back(tasks::rung_of(each));
             host_->declare(rungs.back(), each);
         }
@@ -235,7 +235,7 @@ class task_world {
     void publish(std::uint32_t task) {
         const milliseconds delay = book_->plan(task).delay;
         const tools::delay_step first = tools::next_delay_step(delay);
-        const bool has_rung = first.what == tools::delay_step::kind::rung;
+        const bool has_rung = first.kind == tools::delay_step_kind::retry_queue;
         const milliseconds rung = has_rung ? first.time : 0s;
         tasks::message what{.task = task, .lease = {}};
         if (delay > 0s) {

@@ -1,20 +1,20 @@
-#include <producer/property_builder.hpp>
+#include <task_format/property_builder.hpp>
 
-#include <scheduler/delay.hpp>
+#include <task_format/headers.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 namespace {
 
 constexpr std::uint8_t delivery_mode_transient = 1;
 constexpr std::uint8_t delivery_mode_persistent = 2;
 
-/// RabbitMQ reads further routing keys from these headers, and takes no other type.
-void append_list(table& headers, const char* name, const std::vector<std::string>& keys) {
+/// RabbitMQ reads additional routing keys from these headers, which must be arrays.
+void append_list(table& headers, std::string_view name, const std::vector<std::string>& keys) {
     array list;
     for (const std::string& key : keys)
         list.append(key);
@@ -31,8 +31,8 @@ std::optional<std::string_view> unless_empty(const std::string& text) {
 property_builder::property_builder(const task_properties& common) : common_(common) {
     for (const auto& [name, value] : common_.headers)
         headers_.append(name, value);
-    append_list(headers_, "CC", common_.cc);
-    append_list(headers_, "BCC", common_.bcc);
+    append_list(headers_, cc_header, common_.cc);
+    append_list(headers_, bcc_header, common_.bcc);
     if (common_.ttl)
         expiration_ = std::to_string(common_.ttl->count());
     result_.delivery_mode = common_.transient ? delivery_mode_transient : delivery_mode_persistent;
@@ -58,7 +58,7 @@ const spec::basic::properties& property_builder::make(std::string_view id, std::
     }
     own_headers_ = headers_;
     if (!file.empty())
-        own_headers_.append("filename", file);
+        own_headers_.append(filename_header, file);
     if (until.not_before_ms)
         own_headers_.append(not_before_header, *until.not_before_ms);
     if (until.due_in)
@@ -105,4 +105,4 @@ std::string property_builder::describe_largest_header() const {
                        largest->first, largest->second.size());
 }
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

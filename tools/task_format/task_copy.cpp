@@ -1,4 +1,6 @@
-#include <worker/task_copy.hpp>
+#include <task_format/task_copy.hpp>
+
+#include <task_format/headers.hpp>
 
 #include <fmt/chrono.h>
 
@@ -6,7 +8,7 @@
 #include <charconv>
 #include <limits>
 
-namespace taskwire::tools::worker {
+namespace taskwire::tools {
 
 namespace {
 
@@ -14,8 +16,8 @@ constexpr std::size_t history_count_max = 10;
 constexpr std::size_t history_error_size_max = 200; // of a line
 
 void add_origin(table& headers, const task_origin& origin) {
-    append_if_absent(headers, "task-exchange", origin.exchange);
-    append_if_absent(headers, "task-routing-key", origin.routing_key);
+    append_if_absent(headers, exchange_header, origin.exchange);
+    append_if_absent(headers, routing_key_header, origin.routing_key);
 }
 
 std::int64_t to_signed(std::uint64_t count) {
@@ -23,7 +25,7 @@ std::int64_t to_signed(std::uint64_t count) {
     return static_cast<std::int64_t>(std::min<std::uint64_t>(count, count_max));
 }
 
-/// The first `size_max` bytes, but no part of a character.
+/// The first `size_max` bytes, without splitting a character.
 std::string_view shortened(std::string_view utf8, std::size_t size_max) {
     if (utf8.size() <= size_max)
         return utf8;
@@ -33,8 +35,8 @@ std::string_view shortened(std::string_view utf8, std::size_t size_max) {
     return utf8.substr(0, size);
 }
 
-/// What is left of a message's time to live. The time that it has spent in queues is not known. At
-/// least 1 ms: at 0 the broker drops it unless a consumer waits.
+/// A message's remaining time to live, ignoring the unknown time that it spent in queues. The
+/// result is at least 1 ms: at 0 the broker drops the message unless a consumer is waiting.
 std::chrono::milliseconds shorten(std::string_view expiration, std::chrono::milliseconds by) {
     std::int64_t ms = 0;
     std::from_chars(expiration.data(), expiration.data() + expiration.size(), ms);
@@ -51,31 +53,31 @@ task_copy::task_copy(const spec::basic::properties& original, const failure_note
     copy_.expire_after(note.retry_in);
     table& headers = copy_.headers();
     for (const std::string_view replaced :
-         {"task-attempt", "task-error", "task-exit", "task-host", "task-queue", "task-stderr",
-          "task-failed-at", "task-crashes", "task-redelivered"}) {
+         {attempt_header, error_header, exit_header, host_header, queue_header, stderr_header,
+          failed_at_header, crashes_header, redelivered_header}) {
         headers.erase(replaced);
     }
-    headers.append("task-attempt", to_signed(note.attempt));
-    headers.append("task-error", note.error);
+    headers.append(attempt_header, to_signed(note.attempt));
+    headers.append(error_header, note.error);
     if (note.exit_status)
-        headers.append("task-exit", std::int32_t{*note.exit_status});
-    headers.append("task-host", note.host);
-    headers.append("task-queue", note.queue);
-    headers.append("task-failed-at", timestamp{note.failed_at_s});
-    append_if_absent(headers, "task-first-failed-at", timestamp{note.failed_at_s});
+        headers.append(exit_header, std::int32_t{*note.exit_status});
+    headers.append(host_header, note.host);
+    headers.append(queue_header, note.queue);
+    headers.append(failed_at_header, timestamp{note.failed_at_s});
+    append_if_absent(headers, first_failed_at_header, timestamp{note.failed_at_s});
     add_origin(headers, note.origin);
     add_history(note);
-    if (note.retry_in && note.lost_runs > 0)
-        headers.append("task-crashes", to_signed(note.lost_runs));
-    if (note.retry_in && note.is_again)
-        headers.append("task-redelivered", true);
+    if (note.retry_in && note.crashes > 0)
+        headers.append(crashes_header, to_signed(note.crashes));
+    if (note.retry_in && note.is_redelivered)
+        headers.append(redelivered_header, true);
     if (!note.retry_in && !note.stderr_tail.empty())
-        headers.append("task-stderr", note.stderr_tail);
+        headers.append(stderr_header, note.stderr_tail);
 }
 
 void task_copy::add_history(const failure_note& note) {
     table& headers = copy_.headers();
-    const auto found = headers.find("task-history");
+    const auto found = headers.find(history_header);
     std::string lines(found ? found->as_string().value_or("") : "");
     lines += fmt::format("{:%FT%TZ} {} attempt {}: {}\n",
                          fmt::gmtime(static_cast<std::time_t>(note.failed_at_s)), note.host,
@@ -85,7 +87,7 @@ void task_copy::add_history(const failure_note& note) {
     for (; count > history_count_max; --count)
         first_kept = lines.find('\n', first_kept) + 1;
     lines.erase(0, first_kept);
-    headers.erase("task-history").append("task-history", lines);
+    headers.erase(history_header).append(history_header, lines);
 }
 
 task_copy::task_copy(const spec::basic::properties& original, const requeue_note& note,
@@ -96,10 +98,10 @@ task_copy::task_copy(const spec::basic::properties& original, const requeue_note
             shorten(*original.expiration, note.ran_for.value_or(std::chrono::milliseconds{0})));
     }
     table& headers = copy_.headers();
-    if (note.lost_runs > 0)
-        headers.erase("task-crashes").append("task-crashes", to_signed(note.lost_runs));
+    if (note.crashes > 0)
+        headers.erase(crashes_header).append(crashes_header, to_signed(note.crashes));
     if (note.ran_for)
-        headers.erase("task-redelivered").append("task-redelivered", true);
+        headers.erase(redelivered_header).append(redelivered_header, true);
     add_origin(headers, note.origin);
 }
 
@@ -114,22 +116,22 @@ bool task_copy::shrink() {
     table& headers = copy_.headers();
     switch (shrink_count_++) {
     case 0:
-        headers.erase("task-stderr").erase("task-history");
+        headers.erase(stderr_header).erase(history_header);
         return true;
     case 1:
-        headers.erase("task-host").erase("task-failed-at").erase("task-first-failed-at");
-        headers.erase("task-exchange").erase("task-routing-key");
+        headers.erase(host_header).erase(failed_at_header).erase(first_failed_at_header);
+        headers.erase(exchange_header).erase(routing_key_header);
         headers.erase(due_in_header).erase(due_at_header);
         return true;
     case 2:
-        headers.erase("task-error");
+        headers.erase(error_header);
         return true;
     case 3:
-        headers.erase("task-exit").erase("task-queue");
+        headers.erase(exit_header).erase(queue_header);
         return true;
     case 4:
         if (is_for_failed_queue_)
-            headers.erase("task-attempt");
+            headers.erase(attempt_header);
         remove_generated_id();
         return true;
     default:
@@ -147,9 +149,9 @@ void task_copy::remove_generated_id() {
 
 void task_copy::put_on_lease(std::string_view queue, std::uint64_t turn) {
     copy_.expire_after(std::nullopt);
-    copy_.headers().erase("task-lease").erase("task-lease-turn");
-    copy_.headers().append("task-lease", queue);
-    copy_.headers().append("task-lease-turn", to_signed(turn));
+    copy_.headers().erase(lease_header).erase(lease_turn_header);
+    copy_.headers().append(lease_header, queue);
+    copy_.headers().append(lease_turn_header, to_signed(turn));
 }
 
-} // namespace taskwire::tools::worker
+} // namespace taskwire::tools

@@ -1,6 +1,6 @@
-#include <broker/table_json.hpp>
+#include <encoding/table_json.hpp>
 
-#include <broker/json_text.hpp>
+#include <encoding/json_text.hpp>
 
 #include <fmt/format.h>
 

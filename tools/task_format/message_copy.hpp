@@ -10,28 +10,24 @@
 
 namespace taskwire::tools {
 
-/// A header by which a tool recognizes what it has published. It says nothing about the task.
-inline constexpr std::string_view sequence_header = "taskwire-sequence";
-
-/// The id that the sender gave a message. An empty one is none: it tells no messages apart.
+/// The id that the sender gave a message. An empty id counts as none.
 std::optional<std::string_view> message_id_of(const spec::basic::properties& properties);
 
-/// The copy of a message, without its body, for another queue or for the tail of its own.
-/// It is persistent and has an id. It drops what would take effect again or be untrue for it:
-/// dead-letter history, delivery counts, CC and BCC (they would publish it to others again), the
-/// lease of a long task, the publisher's own header, and a user_id that is not ours (the broker
-/// refuses it).
+/// A copy of a message's properties, to publish to another queue or to the tail of the same one.
+/// The copy is persistent and has an id. It omits whatever would take effect again or no longer be
+/// true: dead-letter history, delivery counts, CC and BCC (which would route it to other queues
+/// again), lease headers, the sequence header, and another user's user_id (the broker rejects it).
 /// *Lifetimes*: it owns its bytes; the result of properties() refers to them.
 class message_copy {
   public:
-    /// `id` is for a message that has none; `login` is the user we publish as.
+    /// `id` is used if the message has none; `login` is the user who publishes the copy.
     message_copy(const spec::basic::properties& original, std::string_view id,
                  std::string_view login);
 
     spec::basic::properties properties() const;
 
     table& headers() { return headers_; }
-    /// The time to live; nothing: no limit.
+    /// Sets the time to live, or removes it if `time` is empty.
     void expire_after(std::optional<std::chrono::milliseconds> time);
 
   private:
@@ -55,7 +51,7 @@ class message_copy {
 /// True for the headers that a message_copy leaves out.
 bool is_dropped_from_copies(std::string_view name);
 
-/// Removes what would keep a task from beginning anew. Its history stays.
+/// Resets a task so that it starts again with its first attempt. Its history is kept.
 void forget_attempts(table& headers);
 
 /// Adds a field unless there is one of that name.

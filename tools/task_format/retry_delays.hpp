@@ -5,8 +5,8 @@
 
 namespace taskwire::tools {
 
-/// The value of --retry: how long a failed task waits before each further attempt. A rung belongs
-/// to each time.
+/// The value of --retry: how long a failed task waits before each further attempt. Each time has
+/// its own retry queue.
 struct retry_delays {
     std::vector<std::chrono::milliseconds> times = {
         std::chrono::seconds{1}, std::chrono::seconds{10}, std::chrono::minutes{1},

@@ -1,15 +1,15 @@
 #include "delivered.hpp"
 
-#include <worker/task.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::worker {
+namespace taskwire::tools {
 
 namespace {
 
 std::optional<std::uint64_t> counted(const table& headers, bool redelivered = true) {
-    return lost_run_marks_of(delivered(headers, redelivered)).counted;
+    return crash_marks_of(delivered(headers, redelivered)).counted;
 }
 
 } // namespace
@@ -34,9 +34,9 @@ TEST_SUITE("what a delivery tells of lost runs") {
     }
 
     TEST_CASE("a copy tells the earlier ones, and one that comes from a lease has lost a run") {
-        CHECK(lost_run_marks_of(delivered({{"task-crashes", 2}})).noted == 2);
-        CHECK(lost_run_marks_of(delivered({{"task-crashes", 2}, {"task-lease", "l"}})).noted == 3);
+        CHECK(crash_marks_of(delivered({{"task-crashes", 2}})).noted == 2);
+        CHECK(crash_marks_of(delivered({{"task-crashes", 2}, {"task-lease", "l"}})).noted == 3);
     }
 }
 
-} // namespace taskwire::tools::worker
+} // namespace taskwire::tools

@@ -1,4 +1,4 @@
-#include <broker/message_id.hpp>
+#include <task_format/message_id.hpp>
 
 #include <openssl/evp.h>
 

@@ -1,4 +1,4 @@
-#include <broker/base64.hpp>
+#include <encoding/base64.hpp>
 
 #include <openssl/evp.h>
 

@@ -1,4 +1,6 @@
-#include <broker/message_copy.hpp>
+#include <task_format/message_copy.hpp>
+
+#include <task_format/headers.hpp>
 
 #include <algorithm>
 #include <array>
@@ -9,10 +11,12 @@ namespace {
 
 constexpr std::uint8_t persistent = 2;
 
-constexpr std::array<std::string_view, 4> dropped_prefixes{"x-death", "x-first-death-",
-                                                           "x-last-death-", "task-lease"};
-constexpr std::array<std::string_view, 5> dropped_names{"x-delivery-count", "x-acquired-count",
-                                                        "CC", "BCC", sequence_header};
+constexpr std::array<std::string_view, 4> dropped_prefixes{
+    broker_headers::death, broker_headers::first_death_prefix, broker_headers::last_death_prefix,
+    lease_header};
+constexpr std::array<std::string_view, 5> dropped_names{broker_headers::delivery_count,
+                                                        broker_headers::acquired_count, cc_header,
+                                                        bcc_header, sequence_header};
 
 } // namespace
 
@@ -23,8 +27,8 @@ bool is_dropped_from_copies(std::string_view name) {
 }
 
 void forget_attempts(table& headers) {
-    for (const std::string_view old : {"task-attempt", "task-crashes", "task-redelivered",
-                                       "task-stderr", "task-queue", "task-not-before"}) {
+    for (const std::string_view old : {attempt_header, crashes_header, redelivered_header,
+                                       stderr_header, queue_header, not_before_header}) {
         headers.erase(old);
     }
 }

@@ -1,7 +1,4 @@
-#include <broker/queue_plan.hpp>
-
-#include <broker/advice.hpp>
-#include <cli/usage_error.hpp>
+#include <task_format/queue_plan.hpp>
 
 #include <fmt/format.h>
 
@@ -18,23 +15,23 @@ constexpr std::string_view lease_infix = ".lease.";
 /// RabbitMQ 3 drops a message at its first requeue if a queue has the limit -1.
 constexpr broker_version knows_no_delivery_limit{4, 0, 0};
 
-/// Adds that dead letters go to `queue` through the default exchange.
+/// Routes dead letters to `queue` through the default exchange.
 void append_target(table& to, const std::string& queue) {
     to.append("x-dead-letter-exchange", "");
     to.append("x-dead-letter-routing-key", queue);
 }
 
-/// Adds that a quorum queue holds dead letters until their target has confirmed them.
+/// Makes a quorum queue hold dead letters until their target has confirmed them.
 void append_at_least_once(table& to) {
     to.append("x-dead-letter-strategy", "at-least-once");
 }
 
-/// Adds that a full queue drops nothing, and that a publisher learns of it.
+/// Makes a full queue reject new messages instead of dropping old ones.
 void append_refusal(table& to) {
     to.append("x-overflow", "reject-publish");
 }
 
-/// For a quorum queue that gives its messages to `queue` when they have waited for `time`.
+/// The arguments of a quorum queue that moves each message to `queue` after `time`.
 table arguments_for_waiting(const std::string& queue, std::chrono::milliseconds time) {
     table arguments;
     arguments.append("x-queue-type", "quorum");
@@ -50,21 +47,21 @@ table arguments_for_waiting(const std::string& queue, std::chrono::milliseconds 
 planned_queue::planned_queue(std::string name, table arguments, std::optional<table> former)
     : name_(std::move(name)), arguments_(std::move(arguments)), former_(std::move(former)) {
     if (name_.size() > name_size_max)
-        throw usage_error(fmt::format("the name of queue '{}' has {} bytes; AMQP allows {}", name_,
-                                      name_.size(), name_size_max));
+        throw queue_name_error(fmt::format("the name of queue '{}' has {} bytes; AMQP allows {}",
+                                           name_, name_.size(), name_size_max));
 }
 
 std::string failed_queue_of(const std::string& queue) {
     return queue + ".failed";
 }
 
-bool needs_high_priority_rungs(const broker_version& on) {
+bool needs_high_priority_retry_queues(const broker_version& on) {
     return on >= broker_version{4, 0, 0} && on < broker_version{4, 3, 0};
 }
 
-std::string rung_of(const std::string& queue, std::chrono::milliseconds time,
-                    rung_priority priority) {
-    return fmt::format("{}.retry.{}{}", queue, priority == rung_priority::high ? "high." : "",
+std::string retry_queue_name(const std::string& queue, std::chrono::milliseconds time,
+                             retry_priority priority) {
+    return fmt::format("{}.retry.{}{}", queue, priority == retry_priority::high ? "high." : "",
                        time.count());
 }
 
@@ -95,9 +92,9 @@ planned_queue plan_failed_queue(const std::string& failed_queue, const broker_ve
     return {failed_queue, std::move(arguments), std::move(former)};
 }
 
-planned_queue plan_rung(const std::string& queue, std::chrono::milliseconds time,
-                        rung_priority priority) {
-    return {rung_of(queue, time, priority), arguments_for_waiting(queue, time)};
+planned_queue plan_retry_queue(const std::string& queue, std::chrono::milliseconds time,
+                               retry_priority priority) {
+    return {retry_queue_name(queue, time, priority), arguments_for_waiting(queue, time)};
 }
 
 planned_queue plan_lease(const std::string& queue, const std::string& id,
@@ -109,32 +106,15 @@ bool is_lease_of(const std::string& queue, std::string_view name) {
     return name.starts_with(queue) && name.substr(queue.size()).starts_with(lease_infix);
 }
 
-std::string quoted_for_pattern(std::string_view text) {
-    std::string result;
-    for (const char c : text) {
-        if (std::string_view(R"(\^$.|?*+()[]{})").find(c) != std::string_view::npos)
-            result += '\\';
-        result += c;
-    }
-    return result;
-}
-
-std::string safe_policy(const std::string& queue, const std::string& vhost) {
-    const std::string pattern = "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease)))";
-    return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
-                       vhost_option(vhost),
-                       shell_operands({queue, pattern, R"({"overflow":"reject-publish"})"}));
-}
-
-std::vector<planned_queue> plan_rungs(const std::string& queue,
-                                      std::vector<std::chrono::milliseconds> times,
-                                      rung_priority priority) {
+std::vector<planned_queue> plan_retry_queues(const std::string& queue,
+                                             std::vector<std::chrono::milliseconds> times,
+                                             retry_priority priority) {
     std::sort(times.begin(), times.end());
     times.erase(std::unique(times.begin(), times.end()), times.end());
     std::vector<planned_queue> result;
     result.reserve(times.size());
     for (const std::chrono::milliseconds each : times)
-        result.push_back(plan_rung(queue, each, priority));
+        result.push_back(plan_retry_queue(queue, each, priority));
     return result;
 }
 

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+namespace taskwire::tools {
+
+/// What a delivery says about the task's crashes: attempts that ended without a result, because the
+/// worker died or the broker took the task back.
+struct crash_marks {
+    bool is_redelivered = false;
+    std::uint64_t noted = 0; // in the task's headers, by the worker that copied it
+    /// By the task's queue, since that copy. Empty if the queue does not count deliveries.
+    std::optional<std::uint64_t> counted = 0;
+};
+
+} // namespace taskwire::tools

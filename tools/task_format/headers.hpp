@@ -1,0 +1,65 @@
+#pragma once
+
+#include <string_view>
+
+/// The names of the headers of a stored task; docs/task-format.md describes their values. Workers
+/// of different releases share queues, so these names never change.
+namespace taskwire::tools {
+
+/// The prefix of the headers that hold a task's state.
+inline constexpr std::string_view task_header_prefix = "task-";
+
+// Set by the producer.
+
+/// Identifies a returned message to its publisher. It says nothing about the task.
+inline constexpr std::string_view sequence_header = "taskwire-sequence";
+inline constexpr std::string_view filename_header = "filename";
+/// RabbitMQ reads additional routing keys from these two.
+inline constexpr std::string_view cc_header = "CC";
+inline constexpr std::string_view bcc_header = "BCC";
+
+// Set on a delayed task.
+
+/// The earliest start time. *Units*: milliseconds since 1970.
+inline constexpr std::string_view not_before_header = "task-not-before";
+/// The fields of a delay_note, in milliseconds. Like x-death, they are valid for one pass through a
+/// retry queue. The prefix makes workers of format 1, which would not update them, drop them.
+inline constexpr std::string_view due_in_header = "x-death-due-in";
+inline constexpr std::string_view due_at_header = "x-death-due-at";
+
+// Set when an attempt fails.
+
+inline constexpr std::string_view attempt_header = "task-attempt";
+inline constexpr std::string_view error_header = "task-error";
+inline constexpr std::string_view exit_header = "task-exit";
+inline constexpr std::string_view host_header = "task-host";
+inline constexpr std::string_view failed_at_header = "task-failed-at";
+inline constexpr std::string_view first_failed_at_header = "task-first-failed-at";
+inline constexpr std::string_view queue_header = "task-queue";
+inline constexpr std::string_view history_header = "task-history";
+inline constexpr std::string_view stderr_header = "task-stderr";
+
+// Set on other copies of a task.
+
+inline constexpr std::string_view exchange_header = "task-exchange";
+inline constexpr std::string_view routing_key_header = "task-routing-key";
+inline constexpr std::string_view crashes_header = "task-crashes";
+inline constexpr std::string_view redelivered_header = "task-redelivered";
+/// Also the prefix of every other header of a lease.
+inline constexpr std::string_view lease_header = "task-lease";
+inline constexpr std::string_view lease_turn_header = "task-lease-turn";
+/// The markers of the last few runs of `failed` that published the task, newest first.
+inline constexpr std::string_view seen_by_header = "task-seen-by";
+
+/// Set by RabbitMQ.
+namespace broker_headers {
+
+inline constexpr std::string_view death = "x-death";
+inline constexpr std::string_view first_death_prefix = "x-first-death-";
+inline constexpr std::string_view last_death_prefix = "x-last-death-";
+inline constexpr std::string_view delivery_count = "x-delivery-count";
+inline constexpr std::string_view acquired_count = "x-acquired-count";
+
+} // namespace broker_headers
+
+} // namespace taskwire::tools

@@ -1,0 +1,13 @@
+#pragma once
+
+#include <stdexcept>
+
+namespace taskwire::tools {
+
+/// A queue's name is too long for AMQP. The tools report it as a usage error.
+class queue_name_error : public std::runtime_error {
+  public:
+    using std::runtime_error::runtime_error;
+};
+
+} // namespace taskwire::tools
