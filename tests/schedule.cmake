@@ -3,14 +3,16 @@
 # name also stands for the tests that end with it, such as those on other RabbitMQ versions.
 set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
     package-consumer.fetched bench-broker producer-faults worker-cluster worker-health worker-lease
-    worker-outage worker-retry worker-silence broker.client broker.fault away rolling chaos.cluster)
+    worker-outage worker-pairs worker-retry worker-scheduling worker-silence broker.client
+    broker.fault away rolling chaos.cluster)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-supply)
 
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease
-    worker-outage worker-retry worker-silence worker-supply broker.fault away)
+    worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-supply
+    broker.fault away)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -48,10 +48,10 @@ taskwire_add_room(task_format
         property_builder.cpp queue_plan.cpp task_copy.cpp task_line.cpp task_parser.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES channel_board.cpp desk.cpp desk_batches.cpp desk_copies.cpp desk_ends.cpp
-        desk_leases.cpp desk_losses.cpp desk_passing.cpp desk_time.cpp desk_waiting.cpp
-        end_status.cpp finished_tasks.cpp idle_watch.cpp ladder.cpp lease_book.cpp lease_course.cpp
-        lease_state.cpp overtaken_tasks.cpp recognition.cpp rota.cpp shift.cpp
+    SOURCES consumer_set.cpp deliveries.cpp dispatch.cpp end_status.cpp endings.cpp
+        finished_tasks.cpp idle_watch.cpp interruptions.cpp lease_course.cpp lease_state.cpp
+        leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp overtaken_tasks.cpp poller.cpp
+        queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp task.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
@@ -77,7 +77,7 @@ target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_IN
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
-        high_priority_rungs.cpp queues.cpp retry_delays.cpp work_queue_name.cpp
+        high_priority_rungs.cpp queue_traits.cpp queues.cpp retry_delays.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
 
 # The tools without main(), for their tests. No tool sees another.
@@ -88,11 +88,12 @@ taskwire_add_room(producer
         tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES bodies.cpp census.cpp command_check.cpp command_output.cpp crew.cpp crew_acks.cpp
-        crew_orders.cpp event_json.cpp event_text.cpp hand.cpp intake.cpp leasing.cpp lookout.cpp
-        metadata.cpp options.cpp output_shape.cpp parking.cpp queue_setup.cpp run.cpp rungs.cpp
-        statistics.cpp stderr_log.cpp stop_watchdog.cpp substitution.cpp supply_options.cpp task.cpp
-        task_environment.cpp task_run.cpp verdict.cpp waiting_tasks.cpp worker.cpp
+    SOURCES ack_sender.cpp body_writer.cpp command_check.cpp command_output.cpp command_run.cpp
+        copy_publisher.cpp driver.cpp driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp
+        in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp options.cpp output_shape.cpp
+        process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp
+        run.cpp rungs.cpp scheduling_options.cpp statistics.cpp stderr_log.cpp stop_watchdog.cpp
+        substitution.cpp task.cpp task_environment.cpp verdict.cpp waiting_tasks.cpp worker.cpp
         worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)

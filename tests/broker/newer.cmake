@@ -7,7 +7,7 @@ set(tools ${producer} ${worker})
 
 # Between the oldest and the newest version, the slowest tests run only in the long form.
 set(slowest away client delays retries rolling survival worker-broker worker-cluster worker-lease
-    worker-silence worker-supply)
+    worker-pairs worker-silence worker-supply)
 
 # Adds a test for the version of the loop below.
 function(on_newer name)
@@ -55,7 +55,8 @@ foreach(version suite IN ZIP_LISTS versions debian_suites)
         on_newer(small-examples ${small_examples_test})
     endif()
     on_newer(producer ${python} ${tests}/tools/producer_broker_test.py ${producer} ${broker_sh})
-    foreach(part IN ITEMS broker delay ending failed limits policies retry rights supply topology)
+    foreach(part IN ITEMS broker delay ending failed limits pairs policies retry rights scheduling
+            supply topology)
         on_newer(worker-${part} ${python} ${tests}/tools/worker_${part}_test.py ${tools}
             ${broker_sh} ${folder})
     endforeach()

@@ -45,7 +45,8 @@ class Reference(unittest.TestCase):
         self.assert_documented(names, 23, "task-format.md", "Headers")
 
     def test_each_queue_argument(self):
-        self.assert_documented(in_sources("task_format/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7, "task-format.md", "Queues")
+        self.assert_documented(in_sources("task_format/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7,
+                               "task-format.md", "Queues")
 
 
 if __name__ == "__main__":

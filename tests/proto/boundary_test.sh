@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Proves a boundary: an archive of what decides, taskwire::proto or the worker's desk, needs no
+# Proves a boundary: an archive of what decides, taskwire::proto or the worker's scheduler, needs no
 # socket, file, thread, clock, environment or source of randomness.
 #
 # usage: boundary_test.sh ARCHIVE [NM]

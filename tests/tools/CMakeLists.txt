@@ -24,11 +24,11 @@ taskwire_add_room_test(task_format
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
     property_builder_test.cpp queue_plan_test.cpp task_copy_test.cpp task_line_test.cpp
     task_parser_test.cpp)
-taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp)
+taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
-    breaker_test.cpp channel_choice_test.cpp copy_attempts_test.cpp crash_evidence_test.cpp
-    desk_test.cpp expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp
-    lease_state_test.cpp recognition_test.cpp rota_test.cpp shift_test.cpp)
+    breaker_test.cpp consumer_set_test.cpp crash_evidence_test.cpp expected_tasks_test.cpp
+    idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp lifecycle_test.cpp
+    outbox_test.cpp poller_test.cpp recognition_test.cpp scheduler_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
         COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
@@ -39,10 +39,10 @@ taskwire_add_room_test(producer
     producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
-    bodies_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
+    body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
     event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp header_scaling_test.cpp
-    health_test.cpp ladder_test.cpp metadata_test.cpp statistics_test.cpp stop_watchdog_test.cpp
-    substitution_test.cpp task_environment_test.cpp
+    health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
+    stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
 taskwire_add_room_test(failed
@@ -93,7 +93,7 @@ function(add_worker_tests tier)
     endforeach()
 endfunction()
 add_worker_tests(default broker commands ending failed faults limits output retry service supply)
-add_worker_tests(extra delay health log policies rights stop_matrix topology)
+add_worker_tests(extra delay health log pairs policies rights scheduling stop_matrix topology)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

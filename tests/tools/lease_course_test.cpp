@@ -5,7 +5,7 @@
 namespace taskwire::tools::scheduling {
 
 using namespace std::chrono_literals;
-using what_next = order::lease::step;
+using what_next = action::lease_operation;
 
 namespace {
 
@@ -16,7 +16,7 @@ struct course {
 
     std::optional<what_next> next() {
         const auto order = lease.next(now);
-        return order ? std::optional(order->what) : std::nullopt;
+        return order ? std::optional(order->operation) : std::nullopt;
     }
     /// Its first copy is confirmed.
     void hold() {

@@ -9,7 +9,7 @@ TEST_CASE("the next retry is the first that is still due") {
     static constexpr statistics::clock::time_point begin{};
     statistics counts(begin);
     const auto retry_in = [&counts](std::chrono::milliseconds time) {
-        counts.add({.fate = scheduling::task_fate::retried, .retry_in = time}, begin);
+        counts.add({.outcome = scheduling::task_outcome::retried, .retry_in = time}, begin);
     };
     CHECK_FALSE(counts.next_retry_in(begin).has_value());
     retry_in(1h);

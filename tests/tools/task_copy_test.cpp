@@ -101,7 +101,7 @@ TEST_SUITE("copy for the failed queue") {
         const task_copy copy(original, a_note(), "not used", "guest");
         message_id.assign(message_id.size(), '-');
         type.assign(type.size(), '-');
-        task_copy moved = copy;
+        const task_copy moved = copy; // NOLINT(performance-unnecessary-copy-initialization)
         const auto properties = moved.properties();
         CHECK(properties.message_id == "the task's own");
         CHECK(properties.type == "resize");
@@ -185,7 +185,7 @@ TEST_SUITE("copy for a rung") {
             note.error = std::string(199, 'x') + "\u00e9";
             const task_copy copy(original, note, "id", "guest");
             const auto properties = copy.properties();
-            table next(headers_of(properties));
+            const table next(headers_of(properties));
             headers = next;
         }
         const std::string lines = text_of(headers.view(), "task-history");

@@ -44,33 +44,34 @@ TEST_SUITE("verdict") {
     TEST_CASE("the exit status decides") {
         scheduling::exit_statuses stop;
         stop.set(99);
-        CHECK(judge(exited(0), stop) == scheduling::verdict::done);
-        CHECK(judge(exited(1), stop) == scheduling::verdict::failed);
-        CHECK(judge(exited(65), stop) == scheduling::verdict::failed);
-        CHECK(judge(exited(126), stop) == scheduling::verdict::failed);
-        CHECK(judge(exited(127), stop) == scheduling::verdict::failed);
-        CHECK(judge(exited(255), stop) == scheduling::verdict::failed);
-        CHECK(judge(exited(99), stop) == scheduling::verdict::done_then_drain);
-        CHECK(judge(exited(99), {}) == scheduling::verdict::failed);
+        CHECK(judge(exited(0), stop) == scheduling::run_status::done);
+        CHECK(judge(exited(1), stop) == scheduling::run_status::failed);
+        CHECK(judge(exited(65), stop) == scheduling::run_status::failed);
+        CHECK(judge(exited(126), stop) == scheduling::run_status::failed);
+        CHECK(judge(exited(127), stop) == scheduling::run_status::failed);
+        CHECK(judge(exited(255), stop) == scheduling::run_status::failed);
+        CHECK(judge(exited(99), stop) == scheduling::run_status::done_then_drain);
+        CHECK(judge(exited(99), {}) == scheduling::run_status::failed);
     }
 
     TEST_CASE("signals and time-outs are failures") {
-        CHECK(judge(ended_by(ending::signaled, SIGKILL), {}) == scheduling::verdict::failed);
-        CHECK(judge(ended_by(ending::timed_out, SIGTERM), {}) == scheduling::verdict::failed);
-        CHECK(judge(ended_by(ending::timed_out, 0), {}) == scheduling::verdict::failed);
+        CHECK(judge(ended_by(ending::signaled, SIGKILL), {}) == scheduling::run_status::failed);
+        CHECK(judge(ended_by(ending::timed_out, SIGTERM), {}) == scheduling::run_status::failed);
+        CHECK(judge(ended_by(ending::timed_out, 0), {}) == scheduling::run_status::failed);
     }
 
     TEST_CASE("who is to blame when nothing could be executed") {
         const auto of_exec = [](int error) {
             return judge(failed_with(ending::could_not_execute, error), {});
         };
-        CHECK(of_exec(ENOENT) == scheduling::verdict::stop_worker);
-        CHECK(of_exec(EACCES) == scheduling::verdict::stop_worker);
-        CHECK(of_exec(E2BIG) == scheduling::verdict::failed);
-        CHECK(of_exec(ENOMEM) == scheduling::verdict::start_again);
+        CHECK(of_exec(ENOENT) == scheduling::run_status::stop_worker);
+        CHECK(of_exec(EACCES) == scheduling::run_status::stop_worker);
+        CHECK(of_exec(E2BIG) == scheduling::run_status::failed);
+        CHECK(of_exec(ENOMEM) == scheduling::run_status::start_again);
         CHECK(judge(failed_with(ending::could_not_start, EAGAIN), {}) ==
-              scheduling::verdict::start_again);
-        CHECK(judge(failed_with(ending::could_not_start, EPERM), {}) == scheduling::verdict::stop_worker);
+              scheduling::run_status::start_again);
+        CHECK(judge(failed_with(ending::could_not_start, EPERM), {}) ==
+              scheduling::run_status::stop_worker);
     }
 
     TEST_CASE("in words") {

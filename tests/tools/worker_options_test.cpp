@@ -1,7 +1,7 @@
 #include "scoped_environment.hpp"
 
 #include <worker/options.hpp>
-#include <worker/supply_options.hpp>
+#include <worker/scheduling_options.hpp>
 
 #include <doctest/doctest.h>
 
@@ -82,9 +82,10 @@ TEST_SUITE("worker options") {
         CHECK(options.retries.jitter_percent == 0);
         CHECK(options.retries.final_statuses.count() == 2);
         CHECK(options.retries.lost_run_count_max == 5);
-        CHECK(options.retries.at_end == scheduling::next_step::drop);
+        CHECK(options.retries.at_end == scheduling::failure_action::drop);
         CHECK(options.queues.at(0).failed == "q.failed"); // of the queue, if it is created
-        CHECK(parse({"--failed-queue", "stop", "q"}).retries.at_end == scheduling::next_step::stop);
+        CHECK(parse({"--failed-queue", "stop", "q"}).retries.at_end ==
+              scheduling::failure_action::stop);
         CHECK(parse({"--failed-queue", "x", "q"}).queues.at(0).failed == "x");
         CHECK(complaint({"--jitter", "101%", "q"}) ==
               "--jitter: '101' is not a number from 0 to 100");
@@ -173,8 +174,8 @@ TEST_SUITE("worker options") {
     TEST_CASE("batch runs") {
         using namespace std::chrono_literals;
         const auto ends =
-            make_shift_options(parse({"--exit-when-empty", "--exit-when-idle", "5s", "--max-time",
-                                      "1h", "--drain-timeout", "9s", "q"}));
+            make_lifecycle_options(parse({"--exit-when-empty", "--exit-when-idle", "5s",
+                                          "--max-time", "1h", "--drain-timeout", "9s", "q"}));
         CHECK(ends.ends_when_empty);
         CHECK(ends.idle_time_max == 5s);
         CHECK(ends.time_max == 1h);

@@ -5,12 +5,13 @@ Usage: worker_script_test.py WORKER
 """
 import collections
 import signal
+import struct
 import sys
 import threading
 import unittest
 
 import worker_support
-from scripted_broker import (CANCEL, CHANNEL_CLOSE, CONSUME, DECLARE, DECLARE_OK, QOS, SAID,
+from scripted_broker import (CANCEL, CHANNEL_CLOSE, CONSUME, DECLARE, DECLARE_OK, PUBLISH, SAID,
                              Server, closing, delivery, method, short)
 from worker_support import PATIENCE_S, Gate, ProcessCase
 
@@ -73,17 +74,21 @@ class Script(ProcessCase):
                 self.assertEqual(self.work("--once", "q", "cat")[1].count("the broker is LavinMQ"), count)
 
     def test_a_channel_that_dies_while_the_worker_drains_takes_its_task_along(self):
-        consumers = []
+        consumers, stopped = [], threading.Event()
 
         def consumed(channel):
             consumers.append(channel)
-            return self.gives_a_task(channel)
+            yield from self.gives_a_task(channel)
+            stopped.wait(PATIENCE_S)
+            yield overdue(channel)
 
-        self.serve({CONSUME: consumed, CANCEL: first_then(overdue, CANCEL)})
+        self.serve({CONSUME: consumed})
         gate = Gate(self.folder.name)
-        process = self.start("q", "--shell", gate.shell())
+        process = self.start("q", "--shell", gate.shell(), bufsize=0)
         gate.await_begun()
         process.send_signal(signal.SIGTERM)
+        self.hear(process, "waiting for 1 task")
+        stopped.set()
         _, err = self.finish(process, expect=75)
         self.assertIn("0 ok, 0 failed, 1 returned", err)
         self.assertEqual(len(consumers), 1)
@@ -135,12 +140,8 @@ class Script(ProcessCase):
 
     def test_no_consumer_is_cancelled_while_a_task_may_come_to_it(self):
         """A quorum queue would count the delivery as a lost run, which may be the task's last."""
-        for is_back in (False, True):  # the second task, when the third channel gets its answer
-            with self.subTest(is_back=is_back):
-                self.first_runs_alone(is_back)
-
-    def first_runs_alone(self, is_back):
         consumers, questions, at_cancel = [], collections.Counter(), {}
+        publish_to_q = struct.pack(">HHH", *PUBLISH, 0) + short(b"") + short(b"q")
 
         def task(channel, body):
             return delivery(channel, 1, body, body, headers=short(b"task-crashes") + b"I\0\0\0\2")
@@ -151,32 +152,24 @@ class Script(ProcessCase):
             if len(consumers) == 1:
                 yield task(channel, b"one")
 
-        def empty(channel):
-            return method(channel, DECLARE_OK, short(b"q") + b"\0\0\0\0" + b"\0\0\0\3")
-
         def counts(channel):
             questions[channel] += 1
             if questions[channel] == 2 and channel in consumers[1:2]:
                 yield task(channel, b"two")
-            if questions[channel] != 2 or channel not in consumers[2:]:
-                yield empty(channel)
-
-        def limits(channel):  # again when the second task is back
-            answers = [SAID[QOS](channel)]
-            if len(consumers) == 3 and questions[consumers[2]] == 2:
-                answers.insert(is_back, empty(consumers[2]))
-            return answers
+            yield method(channel, DECLARE_OK, short(b"q") + b"\0\0\0\0" + b"\0\0\0\3")
 
         def cancels(channel):
-            at_cancel[channel] = questions[channel]
+            copies = [each for each in self.server.heard if each.startswith(publish_to_q)]
+            at_cancel[channel] = (questions[channel], len(copies))
             return SAID[CANCEL](channel)
 
-        self.serve({CONSUME: consumes, DECLARE: counts, QOS: limits, CANCEL: cancels})
+        self.serve({CONSUME: consumes, DECLARE: counts, CANCEL: cancels})
         process = self.start("-j", "3", "q", "cat")
         self.assertEqual(process.stdout.read(3), b"one")
         process.send_signal(signal.SIGTERM)
         self.finish(process, expect=0)
-        self.assertGreater(at_cancel[consumers[2]], 2)
+        self.assertEqual([at_cancel[each] for each in consumers[1:3]], [(2, 0)] * 2)
+        self.assertTrue(any(each.startswith(publish_to_q) for each in self.server.heard))
 
 
 if __name__ == "__main__":

@@ -103,13 +103,13 @@ class Queues(SupplyCase):
         self.assertGreater(len(begins), 1000)
         self.assertLess(longest_s, 0.2)
 
-    def test_a_higher_task_goes_back_while_no_slot_is_free_and_still_comes_first(self):
+    def test_a_higher_task_stays_in_its_queue_while_no_slot_is_free_and_comes_first(self):
         self.fill(self.other, ["low1", "low2"])
         worker = self.start("--strict", *self.both, "--max-tasks", "3", "--shell",
                             f"cat; echo :$TASK_REDELIVERED; {self.gate.shell()}")
         self.gate.await_begun()
         self.fill(self.queue, ["high"])
-        until(lambda: self.consumers(self.queue) == 0 and self.count() == 1, "its return")
+        self.assertEqual(self.count(), 1)
         self.gate.let_go(3)
         self.assertEqual(self.finish(worker, 0)[0].split(), [b"low1:0", b"high:0", b"low2:0"])
 
@@ -126,10 +126,10 @@ class Queues(SupplyCase):
         self.given(b"runs")  # classic
         worker = self.start(*self.both, "--shell", self.gate.shell())
         self.gate.await_begun()
-        until(lambda: self.consumers(self.other), "a consumer")
         self.channel.queue_delete(self.other)
         self.hear(worker, f"queue '{self.other}' was deleted")
         self.gate.let_go()
+        worker.send_signal(signal.SIGTERM)
         self.finish(worker, 78)
         self.assertEqual(self.count(), 0)
 

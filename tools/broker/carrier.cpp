@@ -154,6 +154,13 @@ asio::awaitable<broker_version> carrier::version() {
     co_return version_of(connection_.server_properties());
 }
 
+asio::awaitable<channel> carrier::open_channel() {
+    const turn alone = co_await take_turn(true);
+    co_await open_if_closed();
+    channel opened = co_await connection_.open_channel();
+    co_return opened;
+}
+
 asio::awaitable<void> carrier::rest() {
     publisher_ = {};
     if (const connection idle = std::exchange(connection_, {})) {

@@ -65,6 +65,8 @@ class carrier {
     /// Returns when the broker knows.
     asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);
     asio::awaitable<broker_version> version();
+    /// A further channel on this connection. It ends with the connection, also by rest().
+    asio::awaitable<channel> open_channel();
 
     /// True if the broker has stopped reading from the latest connection: a memory or disk alarm.
     bool is_blocked() const { return is_blocked_ && *is_blocked_; }

@@ -22,6 +22,13 @@ bool is_away(const error& refusal) {
     return interruption_of(refusal) == proto::interruption::away;
 }
 
+bool is_channel_error(const error& why) {
+    return why.code() == reply_code::access_refused || why.code() == reply_code::not_found ||
+           why.code() == reply_code::resource_locked ||
+           why.code() == reply_code::precondition_failed ||
+           why.code() == reply_code::content_too_large || why.code() == reply_code::no_consumers;
+}
+
 asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string queue) {
     const channel temporary = co_await on.open_channel();
     queue_counts counts;
@@ -72,9 +79,10 @@ asio::awaitable<bool> has_consumers(client on, std::string queue) {
 /// names the wrong one, before it looks at anything else of the request (rabbit_amqqueue.erl,
 /// check_consume_arguments). To declare it with another type would be no way to find out: the
 /// broker names the first difference only, which may be another one.
-asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue) {
+asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
+                                               bool must_be_readable) {
     const bool is_consumed = co_await has_consumers(on, queue);
-    if (is_consumed)
+    if (is_consumed && !must_be_readable)
         co_return false;
     const std::string_view never_for_streams = "x-priority";
     const std::string_view only_for_streams = "x-stream-offset";
@@ -92,7 +100,7 @@ asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue) {
             const std::string& text = fault.reason()->text;
             co_return text.find(never_for_streams) < text.find(only_for_streams);
         }
-        if (fault.code() != reply_code::access_refused)
+        if (fault.code() != reply_code::access_refused || must_be_readable)
             throw;
     }
     co_return std::nullopt;
@@ -222,6 +230,17 @@ asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue)
     }
     const broker_version version = co_await by.version();
     co_await declare(by, plan_failed_queue(failed_queue, version));
+}
+
+asio::awaitable<void> require_leader(carrier& by, std::string queue) {
+    const queue_counts counts = co_await read_queue_counts(by, queue);
+    try {
+        if (may_lack_leader(counts))
+            co_await count_by_leader(by, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::resource_locked) // from the leader; see explain()
+            throw;
+    }
 }
 
 asio::awaitable<queue_answer> survey(carrier& by, std::string queue) {

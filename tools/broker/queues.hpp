@@ -26,6 +26,8 @@ namespace taskwire::tools {
 /// Does nobody answer for this queue, though it is there? Its node is down, and brings it back with
 /// its tasks. RabbitMQ calls that "not found", too, or does not answer in time (since 4.0).
 bool is_away(const error& refusal);
+/// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
+bool is_channel_error(const error& why);
 /// What the error means for a consumer.
 proto::interruption interruption_of(const error& why);
 
@@ -43,8 +45,10 @@ asio::awaitable<bool> may_exist(client on, std::string queue);
 
 /// A stream answers like a queue, but gives every task to every reader and keeps it. Nothing if we
 /// may not ask: that takes the right to read the queue. Unless the queue has consumers, the broker
-/// logs the question as an error. Throws if there is no such queue.
-asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue);
+/// logs the question as an error. Throws if there is no such queue, and if it `must_be_readable`
+/// and is not.
+asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
+                                               bool must_be_readable = false);
 
 /// The same for an exchange.
 asio::awaitable<bool> exchange_may_exist(client on, std::string exchange);
@@ -84,6 +88,9 @@ using queue_answer = std::variant<queue_counts, no_such_queue, no_count>;
 /// on which it is asked, when the queue has no leader: so it is the carrier's.
 /// *Errors*: throws taskwire::error if the user may not even ask; all others are answers.
 asio::awaitable<queue_answer> survey(carrier& by, std::string queue);
+
+/// Throws unless the queue exists, may be read, and has a leader that answers.
+asio::awaitable<void> require_leader(carrier& by, std::string queue);
 
 /// The same as with a client.
 asio::awaitable<std::string> declare(carrier& by, planned_queue what);

@@ -19,13 +19,11 @@ void metrics::add_queue(const std::string& name) {
 }
 
 void metrics::on_event(const scheduling::task_event& what) {
-    tally& of = queues_[what.from.value_or(0)];
-    if (what.what == scheduling::task_event::kind::written)
-        of.by_fate[static_cast<std::size_t>(scheduling::task_fate::done)] += what.count;
-    if (what.what != scheduling::task_event::kind::over)
+    tally& of = queues_[what.queue.value_or(0)];
+    if (what.kind != scheduling::event_kind::over)
         return;
-    ++of.by_fate[static_cast<std::size_t>(what.end.fate)];
-    if (what.end.fate > scheduling::task_fate::failed || !what.exit_status) // no command has ended
+    ++of.by_outcome[what.end.outcome];
+    if (!is_finished(what.end.outcome) || !what.exit_status) // no command has ended
         return;
     const auto* const bound = std::ranges::lower_bound(bounds_ms, what.end.wall_time.count());
     ++of.by_time[static_cast<std::size_t>(bound - bounds_ms.begin())];
@@ -45,10 +43,13 @@ std::string metrics::render(const gauges& now) const {
     const auto in_seconds = [](std::int64_t ms) { return static_cast<double>(ms) / 1000; };
 
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
-    for (const tally& each : queues_)
-        for (std::size_t fate = 0; fate < each.by_fate.size(); ++fate)
-            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, scheduling::task_fate_names[fate]),
-                each.by_fate[fate]);
+    for (const tally& each : queues_) {
+        for (const scheduling::task_outcome outcome : scheduling::all_outcomes) {
+            const auto found = each.by_outcome.find(outcome);
+            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, name_of(outcome)),
+                found != each.by_outcome.end() ? found->second : 0);
+        }
+    }
     begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
     for (const tally& each : queues_) {
         std::uint64_t count = 0;

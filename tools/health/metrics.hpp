@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,7 +39,7 @@ class metrics {
 
     struct tally {
         std::string label;
-        std::array<std::uint64_t, scheduling::task_fate_names.size()> by_fate = {};
+        std::map<scheduling::task_outcome, std::uint64_t> by_outcome = {};
         std::array<std::uint64_t, bounds_ms.size() + 1> by_time = {};
         std::chrono::milliseconds time{0};
     };

@@ -7,32 +7,32 @@
 
 namespace taskwire::tools::scheduling {
 
-class desk;
+class scheduler;
 
-/// The exit status of a worker, from what has happened to it and to its tasks. A signal that must
-/// be reported wins, then the first fault, then an end that was not reached, then failed tasks.
+/// The exit status of a worker. A signal that must be reported wins, then the first error, then an
+/// end that was asked for and not reached, then failed tasks.
 /// *Thread safety*: none.
 class end_status {
   public:
-    /// `has_goal`: the run has an end that somebody waits for.
+    /// `has_goal`: the worker is meant to exit by itself.
     explicit end_status(bool has_goal) : has_goal_(has_goal) {}
 
-    void on_event(const task_event& what, const desk& at);
-    /// Returns true if it is the first.
-    bool on_fault(int status);
-    /// `status` reports that signal, as it must for INT and for the second one.
+    void on_event(const task_event& event, const scheduler& tasks);
+    /// Returns true if it is the first error.
+    bool on_error(int status);
+    /// `status` is the exit status that reports the signal; INT and any second signal need it.
     void on_signal(int status, bool is_interrupt);
-    /// The one that was asked for, such as an empty queue.
+    /// The end that was asked for, such as an empty queue.
     void on_end_reached() { is_end_reached_ = true; }
-    /// Tasks that waited in rungs are gone.
+    /// Tasks have disappeared from retry queues.
     void on_vanished() { has_failed_ = true; }
 
-    bool has_fault() const { return fault_.has_value(); }
-    int value(const desk& at) const;
+    bool has_error() const { return error_.has_value(); }
+    int value(const scheduler& tasks) const;
 
   private:
     std::optional<int> by_signal_;
-    std::optional<int> fault_;
+    std::optional<int> error_;
     bool has_goal_;
     bool is_signalled_ = false;
     bool is_end_reached_ = false;

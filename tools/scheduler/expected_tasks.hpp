@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/task_facts.hpp>
+#include <scheduler/types.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -5,8 +5,12 @@
 
 namespace taskwire::tools::scheduling {
 
-void idle_watch::see(bool is_idle, std::uint64_t activity, time_point now) {
+void idle_watch::see(bool is_idle, bool expects_tasks, std::uint64_t activity, time_point now) {
     const bool has_worked = std::exchange(activity_, activity) != activity;
+    if (!is_idle || expects_tasks)
+        starved_since_ = never;
+    else if (has_worked || starved_since_ == never)
+        starved_since_ = now;
     if (is_idle && !has_worked && idle_since_ != never)
         return;
     idle_since_ = is_idle ? now : never;
@@ -20,7 +24,9 @@ void idle_watch::on_answer(bool is_empty, time_point now) {
         return;
     quiet_since_ = now;
     empty_answers_ = is_empty ? empty_answers_ + 1 : 0;
-    pause_ = is_empty ? pause_first : std::min(pause_ * 2, pause_last);
+    if (is_empty)
+        pauses_.reset();
+    pause_ = pauses_.next();
 }
 
 void idle_watch::on_taken_back(time_point now) {
@@ -30,7 +36,8 @@ void idle_watch::on_taken_back(time_point now) {
 
 void idle_watch::forget_answers() {
     empty_answers_ = 0;
-    pause_ = pause_first;
+    pauses_.reset();
+    pause_ = pauses_.next();
     is_answer_stale_ = true;
 }
 
@@ -51,7 +58,8 @@ time_point idle_watch::next_at() const {
 }
 
 time_point idle_watch::idle_until() const {
-    return idle_time_max_ && is_waiting() ? idle_since_ + *idle_time_max_ : never;
+    const bool is_counting = is_waiting() && starved_since_ != never;
+    return idle_time_max_ && is_counting ? starved_since_ + *idle_time_max_ : never;
 }
 
 time_point idle_watch::question_at() const {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/task_facts.hpp>
+#include <scheduler/types.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -32,8 +32,8 @@ class idle_watch {
 
     // in
     /// Call it whenever the worker has become idle, and before look(). `activity` changes with each
-    /// task.
-    void see(bool is_idle, std::uint64_t activity, time_point now);
+    /// task. While it `expects_tasks`, for example under a rate limit, no idle time passes.
+    void see(bool is_idle, bool expects_tasks, std::uint64_t activity, time_point now);
     void on_answer(bool is_empty, time_point now);
     /// The broker has taken tasks back.
     void on_taken_back(time_point now);
@@ -57,9 +57,11 @@ class idle_watch {
     std::optional<std::chrono::milliseconds> idle_time_max_;
     std::uint64_t activity_ = 0;
     time_point idle_since_ = never;
-    time_point quiet_since_ = {}; // the last task, or the last answer
+    time_point starved_since_ = never; // idle, and no task is expected
+    time_point quiet_since_ = {};      // the last task, or the last answer
     time_point returning_until_ = {};
-    std::chrono::milliseconds pause_ = pause_first;
+    backoff pauses_{pause_first, pause_last};
+    std::chrono::milliseconds pause_ = pauses_.next();
     int empty_answers_ = 0; // in a row
     bool is_asking_ = false;
     bool is_answer_stale_ = false; // tasks have moved since the question

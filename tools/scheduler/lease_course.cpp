@@ -1,11 +1,10 @@
 #include <scheduler/lease_course.hpp>
 
-#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
 
-std::optional<order::lease> lease_course::next(time_point now) {
+std::optional<action::lease> lease_course::next(time_point now) {
     if (is_under_way_ || now < at_)
         return std::nullopt;
     if (step_ == lease_step::wait)
@@ -13,18 +12,18 @@ std::optional<order::lease> lease_course::next(time_point now) {
     if (step_ == lease_step::lose)
         return std::nullopt;
     is_under_way_ = true;
-    order::lease result;
+    action::lease result;
     switch (step_) {
     case lease_step::publish:
-        result.what = order::lease::step::publish;
+        result.operation = action::lease_operation::publish;
         result.turn = state_.begin_turn(now);
         break;
     case lease_step::look:
-        result.what = order::lease::step::take_oldest;
+        result.operation = action::lease_operation::take_oldest;
         result.turn = state_.last_turn();
         break;
     case lease_step::remove:
-        result.what = order::lease::step::remove;
+        result.operation = action::lease_operation::remove;
         result.left = left_;
         break;
     case lease_step::replace:
@@ -43,9 +42,11 @@ void lease_course::answer(const lease_answer& says, time_point now) {
     at_ = now;
     if (step_ == lease_step::replace)
         queue_ = says.queue;
-    const std::chrono::milliseconds last_pause = std::exchange(pause_, {});
+    if (says.has_failed || !says.is_confirmed)
+        at_ += pause_.next();
+    else
+        pause_.reset();
     if (says.has_failed) {
-        pause(last_pause, now);
         // A queue that cannot be removed now must be removed later.
         if (step_ != lease_step::remove)
             step_ = state_.on_failure(now);
@@ -54,8 +55,6 @@ void lease_course::answer(const lease_answer& says, time_point now) {
     switch (step_) {
     case lease_step::publish:
         step_ = state_.on_published(says.is_confirmed, now);
-        if (!says.is_confirmed)
-            pause(last_pause, now);
         break;
     case lease_step::look:
         step_ = state_.on_oldest(says.turn, now);
@@ -74,11 +73,6 @@ void lease_course::answer(const lease_answer& says, time_point now) {
         held_in_ = queue_;
         at_ = state_.renew_at();
     }
-}
-
-void lease_course::pause(std::chrono::milliseconds last, time_point now) {
-    pause_ = std::clamp(last * 2, pause_first, pause_last);
-    at_ = now + pause_;
 }
 
 std::vector<std::string> lease_course::queues() const {

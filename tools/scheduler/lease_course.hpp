@@ -1,7 +1,7 @@
 #pragma once
 
+#include <scheduler/actions.hpp>
 #include <scheduler/lease_state.hpp>
-#include <scheduler/order.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -21,7 +21,7 @@ struct lease_answer {
 
 /// The course of one lease: which step is next, by the rules of lease_state, and when. After a
 /// failure it waits, each time longer.
-/// *Thread safety*: none. No I/O: it gives orders, and is told the answers.
+/// *Thread safety*: none. No I/O: it returns actions, and is given the answers.
 class lease_course {
   public:
     static constexpr std::chrono::milliseconds pause_first{100};
@@ -30,7 +30,7 @@ class lease_course {
     explicit lease_course(std::chrono::milliseconds time) : state_(time) {}
 
     /// The next step, if one is due; answer() must follow.
-    std::optional<order::lease> next(time_point now);
+    std::optional<action::lease> next(time_point now);
     void answer(const lease_answer& says, time_point now);
 
     bool is_under_way() const { return is_under_way_; }
@@ -44,12 +44,10 @@ class lease_course {
     std::vector<std::string> queues() const;
 
   private:
-    void pause(std::chrono::milliseconds last, time_point now);
-
     lease_state state_;
     lease_step step_ = lease_step::replace;
     time_point at_ = {};
-    std::chrono::milliseconds pause_{0}; // after the last step; 0: it has succeeded
+    backoff pause_{pause_first, pause_last};
     bool is_under_way_ = false;
     std::string queue_;             // the present one
     std::vector<std::string> left_; // those before

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <scheduler/types.hpp>
+
+#include <chrono>
 #include <cstddef>
 #include <functional>
 #include <queue>
@@ -7,42 +10,49 @@
 
 namespace taskwire::tools::scheduling {
 
-/// The places in which a worker's commands run. A slot has one task, or one batch.
+/// A place for one run: a task, or a batch.
+struct slot {
+    std::size_t queue = 0;
+    std::size_t task_count = 0;            // that have not left it yet
+    std::vector<delivery_number> run = {}; // the tasks that the runner has now
+    bool is_terminated = false;            // that run
+    backoff restart_pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+};
+
 /// *Thread safety*: none.
 class slots {
   public:
     slots(std::size_t count, std::size_t queue_count) : all_(count), by_queue_(queue_count) {
-        for (std::size_t slot = 0; slot < count; ++slot)
-            free_.push(slot);
+        for (std::size_t number = 0; number < count; ++number)
+            free_.push(number);
     }
 
-    /// Returns the lowest that is free; there must be one.
+    /// Returns the lowest free slot; there must be one.
     std::size_t take(std::size_t queue, std::size_t task_count) {
-        const std::size_t slot = free_.top();
+        const std::size_t number = free_.top();
         free_.pop();
-        all_[slot] = {queue, task_count};
+        all_[number].queue = queue;
+        all_[number].task_count = task_count;
+        all_[number].restart_pause.reset();
         ++by_queue_[queue];
-        return slot;
+        return number;
     }
-    /// One of its tasks is over.
-    void leave(std::size_t slot) {
-        if (--all_[slot].task_count > 0)
-            return;
-        --by_queue_[all_[slot].queue];
-        free_.push(slot);
+    /// One task leaves the slot. Returns true if that has freed it.
+    bool leave(std::size_t number) {
+        if (--all_[number].task_count > 0)
+            return false;
+        --by_queue_[all_[number].queue];
+        free_.push(number);
+        return true;
     }
 
+    slot& operator[](std::size_t number) { return all_[number]; }
     std::size_t free_count() const { return free_.size(); }
-    std::size_t count_of(std::size_t queue) const { return by_queue_[queue]; }
-    std::size_t tasks_in(std::size_t slot) const { return all_[slot].task_count; }
+    std::size_t busy_count() const { return all_.size() - free_.size(); }
+    std::size_t busy_count(std::size_t queue) const { return by_queue_[queue]; }
 
   private:
-    struct use {
-        std::size_t queue = 0;
-        std::size_t task_count = 0;
-    };
-
-    std::vector<use> all_;
+    std::vector<slot> all_;
     std::vector<std::size_t> by_queue_;
     std::priority_queue<std::size_t, std::vector<std::size_t>, std::greater<>> free_;
 };

@@ -10,85 +10,110 @@
 
 namespace taskwire::tools::scheduling {
 
-/// The outcome of a task in this worker; up to `failed` it is acknowledged.
-enum class task_fate {
+/// How a task has left this worker.
+enum class task_outcome {
     done,
-    retried,     // its copy waits in a rung
-    failed,      // and its copy is in the failed queue, or is not wanted
-    handed_back, // to the queue
+    retried,     // its copy waits in a retry queue
+    failed,      // its copy is in the failed queue, or it was dropped
+    handed_back, // to its queue
     redelivered, // its channel has closed, so the broker delivers it again
-    deleted,     // not finished, and its queue was deleted
+    deleted,     // it is unfinished, and its queue was deleted
 };
 
-/// As logs and metrics call them.
-inline constexpr std::array<std::string_view, 6> task_fate_names{
-    "done", "retried", "failed", "handed_back", "redelivered", "deleted"};
+inline constexpr std::array all_outcomes{task_outcome::done,        task_outcome::retried,
+                                         task_outcome::failed,      task_outcome::handed_back,
+                                         task_outcome::redelivered, task_outcome::deleted};
+
+/// As logs and metrics call it.
+constexpr std::string_view name_of(task_outcome outcome) {
+    switch (outcome) {
+    case task_outcome::done:
+        return "done";
+    case task_outcome::retried:
+        return "retried";
+    case task_outcome::failed:
+        return "failed";
+    case task_outcome::handed_back:
+        return "handed_back";
+    case task_outcome::redelivered:
+        return "redelivered";
+    case task_outcome::deleted:
+        return "deleted";
+    }
+    return {};
+}
+
+/// True if the attempt has a result, so that the task is acknowledged.
+constexpr bool is_finished(task_outcome outcome) {
+    return outcome == task_outcome::done || outcome == task_outcome::retried ||
+           outcome == task_outcome::failed;
+}
 
 struct task_end {
-    task_fate fate = task_fate::done;
+    task_outcome outcome = task_outcome::done;
     std::chrono::milliseconds wall_time{0};
     std::chrono::milliseconds retry_in{0}; // if it is retried
-    bool is_evidence = false;              // that the command fails whatever the task
+    bool points_at_command = false;        // the failure suggests that any task would fail
 };
 
-/// What has happened to a task, or to all of them, as data: `describe()` of the worker makes the
-/// line for people.
+/// The names are those of the JSON log. A comment lists the members of task_event that are set.
+enum class event_kind {
+    over,    // `end`; the last event of a task
+    begun,   // `attempt`
+    printed, // `error`: a line of the command's stderr
+    noticed, // `error`: a remark about a command that keeps running
+
+    // a run that did not succeed
+    batch_failed,      // `error`; its `count` tasks run alone
+    not_started,       // `error`; tried again after `time`
+    ended_with_worker, // `error`; the signal was meant for both
+    retried,           // `error`; attempt `count` follows after `time`
+    kept,              // `error`; in the failed queue
+    dropped,           // `error`
+    not_kept,          // `error`; no queue accepts its copy
+    stop_asked,        // `error`: why the command or the retry policy stops the worker
+    command_unusable,  // `error`; it would fail for every task
+
+    // deliveries that do not start a run
+    runs_lost,     // `count` of its runs were interrupted
+    known_as_done, // only its acknowledgement was lost
+    runs_already,
+    delayed, // it is not due, and waits for `time`
+
+    // late or lost acknowledgements
+    taken_back,         // by the broker: `error`, `remedy`; the task may be unknown
+    acknowledged_later, // when it is redelivered
+    runs_again,         // although it is done
+    ack_lost,           // the same, after it was reported as done
+    queue_deleted,      // `count` is 1 if the task has finished anyway
+    killed_on_loss,     // because of --on-lost kill
+    killed_unrecognizable,
+
+    // runs that outlast the broker's consumer timeout
+    overdue,    // after `time`; the run will be lost
+    leased,     // after `time`
+    lease_held, // in `lease_queue`
+    lease_sole, // only `lease_queue` has the task
+    lease_doubtful,
+    lease_lost,
+    lease_left, // `lease_queue` cannot be deleted: `error`
+
+    breaker_opened, // after `count` failures
+    breaker_closed,
+};
+
+/// Something that has happened to a task or a queue. worker/event_text turns it into a message.
 struct task_event {
-    enum class kind {
-        over,    // `end` tells how; all other events come before it
-        begun,   // its `attempt`
-        written, // `count` bodies are done; they have no other event
-        printed, // `error`: a line of its command on stderr
-        noticed, // `error`: something about its command, which runs on
-
-        // a run that has not succeeded
-        batch_failed,      // `error`; its `count` tasks run alone
-        not_started,       // `error`; tried again in `time`
-        ended_with_worker, // `error`: the signal was for both
-        retried,           // `error`; attempt `count` in `time`
-        kept,              // `error`; in the failed queue
-        dropped,           // `error`
-        not_kept,          // `error`: no queue takes its copy
-        stop_asked,        // `error`: why its command, or a rule, wants the worker to end
-        command_unusable,  // `error`: it would fail for every task
-
-        // deliveries that are no new tasks
-        runs_lost,     // `count` of its runs have ended without a result
-        known_as_done, // only its acknowledgement was lost
-        runs_already,
-        delayed, // it is not due; it waits for `time`
-
-        // settled late, or not
-        taken_back,         // by the broker: `error`, and its `remedy`; `task` may be unknown
-        acknowledged_later, // when it is delivered again
-        runs_again,         // though it is done
-        ack_lost,           // the same, and it was reported as done
-        queue_deleted,      // `count`: 1 if it has ended all the same
-        killed_on_loss,     // as --on-lost says
-        killed_unrecognizable,
-
-        // runs for longer than the broker waits for an acknowledgement
-        overdue,    // after `time`: the run will be lost
-        leased,     // after `time`: a queue of its own keeps it
-        lease_held, // in `queue`
-        lease_sole, // only `queue` has it
-        lease_doubtful,
-        lease_lost,
-        lease_left, // `queue` cannot be deleted: `error`
-
-        breaker_opened, // after `count` failures
-        breaker_closed,
-    };
-    kind what = kind::over;
-    std::string task = {}; // its id
+    event_kind kind = event_kind::over;
+    std::string task_id = {};
     std::string error = {};
-    std::string queue = {};
+    std::string lease_queue = {};
     std::uint64_t count = 0;
     std::chrono::milliseconds time{0};
     task_end end = {};
     std::string remedy = {};
-    std::optional<std::size_t> from = {}; // the number of the task's queue
-    std::uint64_t attempt = 0;            // 0: unknown
+    std::optional<std::size_t> queue = {};
+    std::uint64_t attempt = 0; // 0: unknown
     std::optional<int> exit_status = {};
 };
 

@@ -2,29 +2,32 @@
 
 #include <scheduler/crash_evidence.hpp>
 #include <scheduler/finished_tasks.hpp>
+#include <scheduler/types.hpp>
 #include <task_format/delay.hpp>
 
-#include <chrono>
-#include <cstdint>
 #include <string>
 
 namespace taskwire::tools::scheduling {
 
-using time_point = std::chrono::steady_clock::time_point;
-inline constexpr time_point never = time_point::max();
-
-/// Names a delivery, and the task that it has brought. A number is never used again.
-using delivery_number = std::uint64_t;
-
-/// What a delivery tells of its task.
+/// What the scheduler needs to know about a delivered message.
 struct task_facts {
-    std::string id = {}; // its message_id; else one that the worker has given it
+    /// Its message id, or one that the worker has made up. If it is empty, the scheduler does not
+    /// track the task's acknowledgement.
+    std::string id = {};
     task_identity identity = {};
-    crash_marks told = {};
-    bool is_again = false;  // it may have begun to run before
-    std::string lease = {}; // the queue of the lease that it has come back from, if there is one
+    crash_marks marks = {};
+    bool is_again = false;  // it may have started before
+    std::string lease = {}; // the lease queue that it has come back from, if any
     delay_left delay = {};
     bool fits_batch = true; // its body can be told from the others
+    /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
+    bool extends_timeout = true;
+};
+
+/// Names a task that the scheduler no longer holds.
+struct task_name {
+    task_identity identity = {};
+    std::string id = {};
 };
 
 } // namespace taskwire::tools::scheduling

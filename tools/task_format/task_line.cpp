@@ -85,7 +85,8 @@ void append_originals_member(std::string& out, const spec::basic::properties& pr
 
 void append_body_member(std::string& out, std::string_view body) {
     const std::size_t start = out.size();
-    if (append_json_string(out += R"("body":)", body))
+    out += R"("body":)";
+    if (append_json_string(out, body))
         return;
     out.resize(start);
     append_base64_value(out += R"("body_base64":)", body);

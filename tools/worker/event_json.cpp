@@ -43,43 +43,95 @@ class log_record {
     nlohmann::ordered_json fields_;
 };
 
-/// In the order of task_event::kind.
-constexpr auto event_names = std::to_array<std::string_view>({"over",
-                                                              "begun",
-                                                              "written",
-                                                              "printed",
-                                                              "noticed",
-                                                              "batch_failed",
-                                                              "not_started",
-                                                              "ended_with_worker",
-                                                              "retried",
-                                                              "kept",
-                                                              "dropped",
-                                                              "not_kept",
-                                                              "stop_asked",
-                                                              "command_unusable",
-                                                              "runs_lost",
-                                                              "known_as_done",
-                                                              "runs_already",
-                                                              "delayed",
-                                                              "taken_back",
-                                                              "acknowledged_later",
-                                                              "runs_again",
-                                                              "ack_lost",
-                                                              "queue_deleted",
-                                                              "killed_on_loss",
-                                                              "killed_unrecognizable",
-                                                              "overdue",
-                                                              "leased",
-                                                              "lease_held",
-                                                              "lease_sole",
-                                                              "lease_doubtful",
-                                                              "lease_lost",
-                                                              "lease_left",
-                                                              "breaker_opened",
-                                                              "breaker_closed"});
-static_assert(event_names.size() ==
-              static_cast<std::size_t>(scheduling::task_event::kind::breaker_closed) + 1);
+std::string_view name_of(scheduling::event_kind kind) {
+    using enum scheduling::event_kind;
+    switch (kind) {
+    case over:
+        return "over";
+    case begun:
+        return "begun";
+    case printed:
+        return "printed";
+    case noticed:
+        return "noticed";
+    case batch_failed:
+        return "batch_failed";
+    case not_started:
+        return "not_started";
+    case ended_with_worker:
+        return "ended_with_worker";
+    case retried:
+        return "retried";
+    case kept:
+        return "kept";
+    case dropped:
+        return "dropped";
+    case not_kept:
+        return "not_kept";
+    case stop_asked:
+        return "stop_asked";
+    case command_unusable:
+        return "command_unusable";
+    case runs_lost:
+        return "runs_lost";
+    case known_as_done:
+        return "known_as_done";
+    case runs_already:
+        return "runs_already";
+    case delayed:
+        return "delayed";
+    case taken_back:
+        return "taken_back";
+    case acknowledged_later:
+        return "acknowledged_later";
+    case runs_again:
+        return "runs_again";
+    case ack_lost:
+        return "ack_lost";
+    case queue_deleted:
+        return "queue_deleted";
+    case killed_on_loss:
+        return "killed_on_loss";
+    case killed_unrecognizable:
+        return "killed_unrecognizable";
+    case overdue:
+        return "overdue";
+    case leased:
+        return "leased";
+    case lease_held:
+        return "lease_held";
+    case lease_sole:
+        return "lease_sole";
+    case lease_doubtful:
+        return "lease_doubtful";
+    case lease_lost:
+        return "lease_lost";
+    case lease_left:
+        return "lease_left";
+    case breaker_opened:
+        return "breaker_opened";
+    case breaker_closed:
+        return "breaker_closed";
+    }
+    return {};
+}
+
+/// Returns nothing if a line of that level is not for this verbosity.
+std::string_view name_of(event_level level, int verbosity) {
+    switch (level) {
+    case event_level::silent:
+        return {};
+    case event_level::detail:
+        return verbosity > 0 ? "debug" : "";
+    case event_level::info:
+        return verbosity >= 0 ? "info" : "";
+    case event_level::warning:
+        return verbosity >= 0 ? "warning" : "";
+    case event_level::error:
+        return "error";
+    }
+    return {};
+}
 
 } // namespace
 
@@ -89,28 +141,24 @@ std::string message_json(std::string_view level, std::string_view text, std::str
 
 std::string event_json(const scheduling::task_event& what, const event_line& line,
                        std::string_view queue, int verbosity) {
-    using enum scheduling::task_event::kind;
-    constexpr std::array<std::string_view, 5> level_names{"", "debug", "info", "warning", "error"};
-    const bool is_over = what.what == over;
-    const bool is_printed = what.what == printed;
-    const event_level level =
-        (is_over && !what.task.empty()) || is_printed ? event_level::info : line.level;
-    const event_level least = verbosity > 0                  ? event_level::detail
-                              : verbosity == 0 || is_printed ? event_level::info
-                                                             : event_level::error;
-    if (level < least)
+    using enum scheduling::event_kind;
+    const bool is_over = what.kind == over;
+    const bool is_printed = what.kind == printed;
+    const std::string_view level =
+        is_printed
+            ? "info"
+            : name_of(is_over && !what.task_id.empty() ? event_level::info : line.level, verbosity);
+    if (level.empty())
         return {};
-    return log_record(level_names[static_cast<std::size_t>(level)],
-                      event_names[static_cast<std::size_t>(what.what)])
-        .text("task", what.task)
+    return log_record(level, name_of(what.kind))
+        .text("task", what.task_id)
         .number("attempt", what.attempt, what.attempt > 0)
         .text("queue", queue)
         .number("exit", what.exit_status.value_or(0), what.exit_status.has_value())
         .text(is_printed ? "message" : "error", what.error)
-        .text("outcome",
-              is_over ? scheduling::task_fate_names[static_cast<std::size_t>(what.end.fate)] : "")
+        .text("outcome", is_over ? scheduling::name_of(what.end.outcome) : "")
         .number("duration_ms", what.end.wall_time.count(), is_over)
-        .number("retry_in_ms", what.time.count(), what.what == retried)
+        .number("retry_in_ms", what.time.count(), what.kind == retried)
         .text("message", line.text)
         .text("remedy", what.remedy)
         .line();

@@ -15,7 +15,7 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-using kind = scheduling::task_event::kind;
+using kind = scheduling::event_kind;
 
 constexpr std::size_t named_task_count_max = 5;
 
@@ -24,9 +24,13 @@ std::string name_of(int signal) {
     return name != nullptr ? name : fmt::format("signal {}", signal);
 }
 
+std::string from_queue(const event_context& where) {
+    return where.queue.empty() ? "" : fmt::format(" from '{}'", where.queue);
+}
+
 event_line describe_failure(const scheduling::task_event& what, const event_context& where) {
-    const std::string problem = fmt::format("task {} failed: {}", what.task, what.error);
-    switch (what.what) {
+    const std::string problem = fmt::format("task {} failed: {}", what.task_id, what.error);
+    switch (what.kind) {
     case kind::retried:
         return {event_level::warning, fmt::format("{}; attempt {} in {}", problem, what.count,
                                                   format_duration(what.time))};
@@ -44,60 +48,60 @@ event_line describe_failure(const scheduling::task_event& what, const event_cont
 
 event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
     const std::string problem =
-        fmt::format("task {} has run for {}; the broker takes it back after {}", what.task,
+        fmt::format("task {} has run for {}; the broker takes it back after {}", what.task_id,
                     format_duration(what.time), format_duration(where.ack_deadline));
     return {event_level::warning,
-            problem + (what.what == kind::leased
+            problem + (what.kind == kind::leased
                            ? ", so a queue of its own keeps it until it ends"
                            : ", and the run is lost. Without --must-exist a queue of its own would "
                              "keep it")};
 }
 
 event_line describe_lease(const scheduling::task_event& what) {
-    switch (what.what) {
+    switch (what.kind) {
     case kind::lease_held:
-        return {event_level::detail, fmt::format("a long task is kept in '{}'", what.queue)};
+        return {event_level::detail, fmt::format("a long task is kept in '{}'", what.lease_queue)};
     case kind::lease_sole:
-        return {event_level::detail, fmt::format("only '{}' has the task now", what.queue)};
+        return {event_level::detail, fmt::format("only '{}' has the task now", what.lease_queue)};
     case kind::lease_doubtful:
         return {event_level::detail,
-                fmt::format("the broker may deliver the task in '{}' again", what.queue)};
+                fmt::format("the broker may deliver the task in '{}' again", what.lease_queue)};
     case kind::lease_lost:
         return {event_level::warning,
                 fmt::format("task {}: the worker could not renew its lease in time; the broker "
                             "delivers the task again",
-                            what.task)};
+                            what.task_id)};
     default:
         return {event_level::warning,
-                fmt::format("cannot delete queue '{}': {}", what.queue, what.error)};
+                fmt::format("cannot delete queue '{}': {}", what.lease_queue, what.error)};
     }
 }
 
 /// Deliveries that come again, or will.
 event_line describe_return(const scheduling::task_event& what) {
-    switch (what.what) {
+    switch (what.kind) {
     case kind::runs_lost:
         return {event_level::detail,
                 fmt::format("{}: {} of its runs ended without a result",
-                            what.task.empty() ? "a task" : "task " + what.task, what.count)};
+                            what.task_id.empty() ? "a task" : "task " + what.task_id, what.count)};
     case kind::known_as_done:
         return {event_level::detail,
-                fmt::format("task {}: delivered again, but it is done", what.task)};
+                fmt::format("task {}: delivered again, but it is done", what.task_id)};
     case kind::runs_already:
         return {event_level::detail,
-                fmt::format("task {}: delivered again while it runs", what.task)};
+                fmt::format("task {}: delivered again while it runs", what.task_id)};
     case kind::acknowledged_later:
         return {event_level::detail,
                 fmt::format("task {} is done; it is acknowledged when it is delivered again",
-                            what.task)};
+                            what.task_id)};
     case kind::runs_again:
         return {event_level::warning,
                 fmt::format("task {} is done, but its channel has closed: it will be delivered "
                             "again",
-                            what.task)};
+                            what.task_id)};
     default:
         return {event_level::warning,
-                fmt::format("task {} {}; its queue was deleted meanwhile", what.task,
+                fmt::format("task {} {}; its queue was deleted meanwhile", what.task_id,
                             what.count > 0 ? "has ended" : "was terminated")};
     }
 }
@@ -105,31 +109,32 @@ event_line describe_return(const scheduling::task_event& what) {
 } // namespace
 
 event_line describe(const scheduling::task_event& what, const event_context& where) {
-    switch (what.what) {
+    switch (what.kind) {
     case kind::over:
-    case kind::written:
     case kind::printed:
     case kind::ack_lost:
     case kind::command_unusable: // the worker ends, and says why
         return {};
     case kind::begun:
-        return {event_level::detail, fmt::format("task {}: attempt {}", what.task, what.attempt)};
+        return {event_level::detail,
+                fmt::format("task {}: attempt {}", what.task_id, what.attempt)};
     case kind::noticed:
-        return {event_level::warning, fmt::format("task {}: {}", what.task, what.error)};
+        return {event_level::warning, fmt::format("task {}: {}", what.task_id, what.error)};
     case kind::taken_back:
-        return {event_level::error,
-                what.task.empty() ? what.error : fmt::format("task {}: {}", what.task, what.error)};
+        return {event_level::error, what.task_id.empty()
+                                        ? what.error
+                                        : fmt::format("task {}: {}", what.task_id, what.error)};
     case kind::not_started:
-        return {event_level::warning, fmt::format("task {}: {}; trying again in {}", what.task,
+        return {event_level::warning, fmt::format("task {}: {}; trying again in {}", what.task_id,
                                                   what.error, format_duration(what.time))};
     case kind::ended_with_worker:
-        return {event_level::info,
-                fmt::format("task {}: {}, as the worker; handing it back", what.task, what.error)};
+        return {event_level::info, fmt::format("task {}: {}, as the worker; handing it back",
+                                               what.task_id, what.error)};
     case kind::stop_asked:
-        return {event_level::info, fmt::format("ending: task {} {}", what.task, what.error)};
+        return {event_level::info, fmt::format("ending: task {} {}", what.task_id, what.error)};
     case kind::delayed:
-        return {event_level::detail, fmt::format("task {} is not due; it waits for {}", what.task,
-                                                 format_duration(what.time))};
+        return {event_level::detail, fmt::format("task {} is not due; it waits for {}",
+                                                 what.task_id, format_duration(what.time))};
     case kind::retried:
     case kind::kept:
     case kind::dropped:
@@ -145,12 +150,12 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return describe_return(what);
     case kind::killed_on_loss:
         return {event_level::info,
-                fmt::format("terminating task {}, as --on-lost says", what.task)};
+                fmt::format("terminating task {}, as --on-lost says", what.task_id)};
     case kind::killed_unrecognizable:
         return {event_level::warning,
                 fmt::format("terminating task {}: without a message id it cannot be known when it "
                             "is delivered again",
-                            what.task)};
+                            what.task_id)};
     case kind::overdue:
     case kind::leased:
         return describe_long_run(what, where);
@@ -162,11 +167,12 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return describe_lease(what);
     case kind::breaker_opened:
         return {event_level::warning,
-                fmt::format("{} failures in a row: taking no more tasks, but trying one now and "
+                fmt::format("{} failures in a row: taking no more tasks{}, but trying one now and "
                             "then until one succeeds",
-                            what.count)};
+                            what.count, from_queue(where))};
     case kind::breaker_closed:
-        return {event_level::info, "a task has succeeded: taking tasks again"};
+        return {event_level::info,
+                fmt::format("a task has succeeded: taking tasks{} again", from_queue(where))};
     }
     return {};
 }
@@ -181,11 +187,11 @@ std::string describe_tasks(const std::vector<std::string>& ids) {
         ids.size() > named ? ", …" : "");
 }
 
-event_line describe(const scheduling::shift_event& what, const worker_options& options,
+event_line describe(const scheduling::lifecycle_event& what, const worker_options& options,
                     std::string_view hosts) {
-    using end = scheduling::shift_event::kind;
+    using end = scheduling::lifecycle_event_kind;
     const std::string running = options.command.empty() ? "" : describe_tasks(what.running);
-    switch (what.what) {
+    switch (what.kind) {
     case end::idle_for_long:
         return {event_level::detail,
                 "no task for " +
@@ -221,77 +227,85 @@ event_line describe(const scheduling::shift_event& what, const worker_options& o
 
 namespace {
 
-std::string text_of(const scheduling::order::run& what) {
-    return fmt::format("run {} in slot {}", what.task, what.slot + 1);
+namespace action = scheduling::action;
+
+std::string text_of(const action::subscribe& request) {
+    return fmt::format("start consumer {} on queue {}", request.consumer + 1, request.queue + 1);
 }
 
-std::string text_of(const scheduling::order::terminate& what) {
-    return fmt::format("terminate {}", what.task);
+std::string text_of(const action::cancel& request) {
+    return fmt::format("cancel consumer {}", request.consumer + 1);
 }
 
-std::string text_of(const scheduling::order::settle& what) {
-    const bool is_ack = what.by == scheduling::order::settle::how::ack;
-    return fmt::format("{} {}", is_ack ? "acknowledge" : "requeue", what.delivery);
+std::string text_of(const action::poll& request) {
+    return fmt::format("poll queue {}", request.queue + 1);
 }
 
-std::string text_of(const scheduling::order::settle_row& what) {
-    return fmt::format("acknowledge {} to {}", what.first, what.first + what.count - 1);
+std::string text_of(const action::fetch& request) {
+    return request.is_probe
+               ? fmt::format("probe queue {}", request.queue + 1)
+               : fmt::format("fetch {} from queue {}", request.count, request.queue + 1);
 }
 
-std::string text_of(const scheduling::order::look& what) {
-    return fmt::format("ask on channel {} whether its queue is empty", what.channel + 1);
-}
-
-std::string text_of(const scheduling::order::forget& what) {
-    return fmt::format("forget {}", what.delivery);
-}
-
-std::string text_of(const scheduling::order::copy& what) {
-    switch (what.to) {
-    case scheduling::order::copy_place::rung:
-        return fmt::format("copy {} to the rung of {}", what.task, format_duration(what.rung));
-    case scheduling::order::copy_place::failed_queue:
-        return fmt::format("copy {} to the failed queue", what.task);
-    case scheduling::order::copy_place::own_queue:
-        break;
-    }
-    return fmt::format("copy {} to the end of its queue", what.task);
-}
-
-std::string text_of(const scheduling::order::drop_copy& what) {
-    return fmt::format("await the copy of {} no longer", what.task);
-}
-
-std::string text_of(const scheduling::order::rest& what) {
-    return fmt::format("rest channel {}", what.channel + 1);
-}
-
-std::string text_of(const scheduling::order::resume& what) {
-    return fmt::format("resume channel {}", what.channel + 1);
-}
-
-std::string text_of(const scheduling::order::cancel& /*what*/) {
+std::string text_of(const action::drain& /*request*/) {
     return "take no more tasks";
 }
 
-std::string text_of(const scheduling::order::lease& what) {
-    constexpr std::array<std::string_view, 4> steps{"declare", "publish", "take the oldest",
-                                                    "remove"};
-    return fmt::format("lease {}: {}", what.lease, steps[static_cast<std::size_t>(what.what)]);
+std::string text_of(const action::run& request) {
+    return fmt::format("run {} in slot {}", request.task, request.slot + 1);
 }
 
-std::string text_of(const scheduling::order::remove& what) {
-    return fmt::format("delete queue '{}'", what.queue);
+std::string text_of(const action::terminate& request) {
+    return fmt::format("terminate the run in slot {}", request.slot + 1);
 }
 
-std::string text_of(const scheduling::order::tell& /*what*/) {
+std::string text_of(const action::publish& request) {
+    switch (request.message.to) {
+    case scheduling::destination::retry_queue:
+        return fmt::format("copy {} to the retry queue of {}", request.task,
+                           format_duration(request.message.retry_queue));
+    case scheduling::destination::failed_queue:
+        return fmt::format("copy {} to the failed queue", request.task);
+    case scheduling::destination::work_queue:
+        break;
+    }
+    return fmt::format("copy {} to the end of its queue", request.task);
+}
+
+std::string text_of(const action::settle& request) {
+    return fmt::format("{} {}", request.requeues ? "requeue" : "acknowledge", request.delivery);
+}
+
+std::string text_of(const action::forget& request) {
+    return fmt::format("forget {}", request.delivery);
+}
+
+std::string text_of(const action::lease& request) {
+    switch (request.operation) {
+    case action::lease_operation::declare:
+        return fmt::format("lease {}: declare", request.lease);
+    case action::lease_operation::publish:
+        return fmt::format("lease {}: publish", request.lease);
+    case action::lease_operation::take_oldest:
+        return fmt::format("lease {}: take the oldest", request.lease);
+    case action::lease_operation::remove:
+        break;
+    }
+    return fmt::format("lease {}: remove", request.lease);
+}
+
+std::string text_of(const action::delete_lease& request) {
+    return fmt::format("delete queue '{}'", request.queue);
+}
+
+std::string text_of(const scheduling::task_event& /*event*/) {
     return {};
 }
 
 } // namespace
 
-std::string describe(const scheduling::any_order& what) {
-    return std::visit([](const auto& each) { return text_of(each); }, what);
+std::string describe(const scheduling::any_action& action) {
+    return std::visit([](const auto& each) { return text_of(each); }, action);
 }
 
 } // namespace taskwire::tools::worker

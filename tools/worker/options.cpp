@@ -7,7 +7,7 @@
 #include <process/command.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
-#include <worker/supply_options.hpp>
+#include <worker/scheduling_options.hpp>
 
 #include <fmt/format.h>
 
@@ -93,7 +93,7 @@ std::string parse_jobs(const std::string& text, std::size_t& out) {
 struct raw_options {
     std::string shell_line;
     std::string failed_queue;
-    raw_supply supply;
+    raw_scheduling scheduling;
     bool requires_command = false;
     bool passes_url = false;
     bool once = false;
@@ -154,7 +154,7 @@ option_group task_options(worker_options& out, raw_options& raw) {
 }
 
 option_group retry_options(worker_options& out, raw_options& raw) {
-    scheduling::ladder& rules = out.retries;
+    scheduling::retry_policy& rules = out.retries;
     return {
         "Failed tasks",
         {{"--retry",
@@ -236,16 +236,17 @@ option_group operation_options(worker_options& out) {
 }
 
 command_table table_of(worker_options& out, raw_options& raw) {
-    command_table table{
-        .name = "taskwire-worker",
-        .summary = purpose,
-        .introduction = fmt::format("taskwire-worker: {}\n{}", purpose, introduction),
-        .groups = {task_options(out, raw), supply_options(out, raw.supply), retry_options(out, raw),
-                   outage_options(out), ending_options(out, raw), operation_options(out)},
-        .ending = ending_text,
-        .section = "worker",
-        .operands = "a QUEUE or COMMAND",
-        .ends_with_command = true};
+    command_table table{.name = "taskwire-worker",
+                        .summary = purpose,
+                        .introduction =
+                            fmt::format("taskwire-worker: {}\n{}", purpose, introduction),
+                        .groups = {task_options(out, raw), scheduling_options(out, raw.scheduling),
+                                   retry_options(out, raw), outage_options(out),
+                                   ending_options(out, raw), operation_options(out)},
+                        .ending = ending_text,
+                        .section = "worker",
+                        .operands = "a QUEUE or COMMAND",
+                        .ends_with_command = true};
     add_shared_options(table, out.shared, {.reconnect = reconnect_choice{}});
     return table;
 }
@@ -269,7 +270,8 @@ void warn_of_placeholder(const std::string& shell_line, worker_options& options)
 
 void name_failed_queues(worker_options& options, std::string choice) {
     if (choice == "drop" || choice == "stop") {
-        options.retries.at_end = choice == "drop" ? scheduling::next_step::drop : scheduling::next_step::stop;
+        options.retries.at_end =
+            choice == "drop" ? scheduling::failure_action::drop : scheduling::failure_action::stop;
         choice.clear();
     }
     for (queue_choice& each : options.queues) {
@@ -309,7 +311,7 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
     }
     if (raw.requires_command && options.command.empty())
         refuse_missing_command(options.shared.config);
-    if (!raw.supply.instance.empty() && !options.drain_timeout)
+    if (!raw.scheduling.instance.empty() && !options.drain_timeout)
         options.drain_timeout = instance_drain_timeout;
     if (raw.once) {
         if (options.task_count_max.value_or(1) != 1)
@@ -328,7 +330,7 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
     if (options.writes_json && !options.command.empty())
         throw usage_error("--jsonl is for a worker without a COMMAND; see --log-format");
     name_failed_queues(options, raw.failed_queue);
-    complete_supply(raw.supply, options);
+    complete_scheduling(raw.scheduling, options);
 }
 
 /// `70-79`, or one alone.
@@ -371,7 +373,7 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
         parse_command_line(table_of(options, raw), arguments, options.shared.warnings);
     if (line.answer)
         return line.answer;
-    read_operands(arguments, line, raw.supply, options);
+    read_operands(arguments, line, raw.scheduling, options);
     complete(options, raw, line.given.contains("--shell"));
     options.is_breaker_explicit = line.given.contains("--breaker");
     check(options.shared);

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
-#include <scheduler/ladder.hpp>
-#include <scheduler/pace.hpp>
 #include <health/address.hpp>
+#include <scheduler/rate_limiter.hpp>
+#include <scheduler/retry_policy.hpp>
 #include <worker/output_shape.hpp>
 
 #include <taskwire/consumer_options.hpp>
@@ -41,7 +41,7 @@ struct worker_options {
     std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}}; // of the broker
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
     scheduling::exit_statuses stop_codes = scheduling::exit_statuses{}.set(99);
-    scheduling::ladder retries;
+    scheduling::retry_policy retries;
     std::uint64_t failure_count_max = 20;                // --breaker; 0: none
     bool is_breaker_explicit = false;                    // --breaker was given
     bool kills_on_lost = false;                          // --on-lost kill

@@ -1,6 +1,7 @@
 #include <worker/queue_setup.hpp>
 
 #include <broker/broker_version.hpp>
+#include <broker/queue_traits.hpp>
 #include <broker/queues.hpp>
 #include <task_format/queue_plan.hpp>
 
@@ -15,7 +16,8 @@ namespace {
 /// Of a queue that exists.
 asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& queue,
                                                  const worker_options& options) {
-    const auto is_log = co_await is_stream(on, queue.name);
+    // With several queues, no consumer shows at the start whether the user may read this one.
+    const auto is_log = co_await is_stream(on, queue.name, options.queues.size() > 1);
     if (is_log.value_or(false))
         co_return advice{
             fmt::format("'{}' is a stream, which gives every task to every worker and keeps it",
@@ -33,17 +35,23 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
 
 } // namespace
 
-asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue,
-                                              const worker_options& options, reporter& say) {
+asio::awaitable<setup_result> set_up(client on, const work_queue& queue,
+                                     const worker_options& options, reporter& say) {
     const table server = co_await on.server_properties();
     if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
         say.warning_once(warning);
     const std::vector<binding> bindings = bindings_of(options.shared);
+    scheduling::queue_traits traits;
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
         auto flaw = co_await find_flaw(on, queue, options);
         if (flaw)
-            co_return flaw;
+            co_return *flaw;
+        const bool is_plain =
+            options.queues.size() == 1 && !options.batch_size && options.rate.interval.count() == 0;
+        const planned_queue expected =
+            plan_work_queue(queue.name, options.shared.type, queue.failed);
+        traits = co_await inspect_queue(on, expected, !is_plain);
     } else if (options.shared.must_exist) {
         co_return advice{fmt::format("queue '{}' does not exist", queue.name),
                          "leave out --must-exist to have it created", exit_code::configuration};
@@ -55,7 +63,7 @@ asio::awaitable<std::optional<advice>> set_up(client on, const work_queue& queue
                              queue.failed));
     }
     co_await bind_queue(on, queue.name, bindings);
-    co_return std::nullopt;
+    co_return traits;
 }
 
 } // namespace taskwire::tools::worker

@@ -5,23 +5,23 @@
 namespace taskwire::tools::worker {
 
 void statistics::add(const scheduling::task_end& end, clock::time_point now) {
-    using scheduling::task_fate;
-    switch (end.fate) {
-    case task_fate::done:
+    using scheduling::task_outcome;
+    switch (end.outcome) {
+    case task_outcome::done:
         ++done_;
         break;
-    case task_fate::retried:
+    case task_outcome::retried:
         ++retried_;
         due_.insert(std::chrono::ceil<std::chrono::seconds>(now + end.retry_in));
         break;
-    case task_fate::failed:
+    case task_outcome::failed:
         ++failed_;
         break;
-    case task_fate::handed_back:
-    case task_fate::redelivered:
+    case task_outcome::handed_back:
+    case task_outcome::redelivered:
         ++returned_;
         return;
-    case task_fate::deleted:
+    case task_outcome::deleted:
         return;
     }
     busy_ += end.wall_time;

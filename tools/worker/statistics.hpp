@@ -21,10 +21,6 @@ class statistics {
     explicit statistics(clock::time_point now) : began_at_(now), rate_(now) {}
 
     void add(const scheduling::task_end& end, clock::time_point now);
-    void add_written(std::uint64_t count, clock::time_point now) {
-        done_ += count;
-        rate_.add(count, now);
-    }
 
     std::uint64_t done() const { return done_; }
     std::uint64_t retried() const { return retried_; }

@@ -28,8 +28,9 @@ struct stop_progress {
     std::uint64_t stdout_bytes = 0; // written so far
 };
 
-/// Decides when a stop is overdue. It deliberately shares no code and no state with scheduling::shift,
-/// whose bugs it has to catch. Its time starts with the stop. *Thread safety*: none.
+/// Decides when a stop is overdue. It deliberately shares no code and no state with
+/// scheduling::lifecycle, whose bugs it has to catch. Its time starts with the stop. *Thread
+/// safety*: none.
 class stop_timer {
   public:
     using duration = std::chrono::milliseconds;

@@ -26,17 +26,13 @@ scheduling::task_identity identify(const delivery& task) {
             task.body().size(), std::hash<std::string_view>{}(task.body()), attempt_of(properties)};
 }
 
-bool is_plain(const delivery& task) {
-    return !task.redelivered() && !has_task_header(task);
-}
-
 scheduling::task_facts facts_of(const delivery& task, const std::string& id,
                                 const std::string& queue, bool must_be_known) {
     scheduling::task_facts result;
-    if (!must_be_known && is_plain(task))
+    if (!must_be_known && !task.redelivered() && !has_task_header(task))
         return result;
     result.id = message_id_of(task.properties()).value_or(id);
-    result.told = crash_marks_of(task);
+    result.marks = crash_marks_of(task);
     result.is_again = is_redelivered(task);
     result.delay = delay_of(task, std::chrono::system_clock::now());
     if (must_be_known)

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/desk.hpp>
+#include <scheduler/task_facts.hpp>
 #include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>
 #include <worker/task_info.hpp>
@@ -25,11 +25,8 @@ struct task_place {
 
 scheduling::task_identity identify(const delivery& task);
 
-/// True if a body needs no rule of the desk, as most do.
-bool is_plain(const delivery& task);
-
-/// What a desk has to know of it. `id` is for a task whose sender gave it none; `queue` is the work
-/// queue. Without `must_be_known` the task is not recognized when it comes again.
+/// What the scheduler has to know of it. `id` is for a task whose sender gave it none; `queue` is
+/// the work queue. Without `must_be_known` the task is not recognized when it comes again.
 scheduling::task_facts facts_of(const delivery& task, const std::string& id,
                                 const std::string& queue, bool must_be_known);
 

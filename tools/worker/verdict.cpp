@@ -24,26 +24,26 @@ std::string describe_signal(int signal) {
 
 } // namespace
 
-using scheduling::verdict;
+using scheduling::run_status;
 
-verdict judge(const child_result& result, const scheduling::exit_statuses& stop_codes) {
+run_status judge(const child_result& result, const scheduling::exit_statuses& stop_codes) {
     switch (result.how) {
     case ending::exited:
         if (result.exit_code >= 0 && stop_codes[static_cast<std::size_t>(result.exit_code) & 0xFF])
-            return verdict::done_then_drain;
-        return result.exit_code == 0 ? verdict::done : verdict::failed;
+            return run_status::done_then_drain;
+        return result.exit_code == 0 ? run_status::done : run_status::failed;
     case ending::signaled:
     case ending::timed_out:
-        return verdict::failed;
+        return run_status::failed;
     case ending::could_not_execute:
         // E2BIG is this task's fault; ENOMEM and the like are nobody's.
         if (result.error == E2BIG)
-            return verdict::failed;
-        return is_program_missing(result.error) ? verdict::stop_worker : verdict::start_again;
+            return run_status::failed;
+        return is_program_missing(result.error) ? run_status::stop_worker : run_status::start_again;
     case ending::could_not_start:
-        return is_lasting(result.error) ? verdict::stop_worker : verdict::start_again;
+        return is_lasting(result.error) ? run_status::stop_worker : run_status::start_again;
     }
-    return verdict::failed;
+    return run_status::failed;
 }
 
 std::string describe(const child_result& result) {
@@ -96,9 +96,10 @@ bool died_of_stop(const child_result& result) {
 
 } // namespace
 
-scheduling::run_result to_run_result(const child_result& result, const scheduling::exit_statuses& stop_codes) {
-    scheduling::run_result told{.what = judge(result, stop_codes), .wall_time = result.wall_time};
-    if (told.what != verdict::failed) {
+scheduling::run_result to_run_result(const child_result& result,
+                                     const scheduling::exit_statuses& stop_codes) {
+    scheduling::run_result told{.status = judge(result, stop_codes), .wall_time = result.wall_time};
+    if (told.status != run_status::failed) {
         told.error = describe(result);
         if (result.how == ending::exited)
             told.exit_status = result.exit_code;

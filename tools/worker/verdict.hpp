@@ -1,14 +1,15 @@
 #pragma once
 
+#include <process/child.hpp>
 #include <scheduler/exit_statuses.hpp>
 #include <scheduler/run_result.hpp>
-#include <process/child.hpp>
 
 #include <string>
 
 namespace taskwire::tools::worker {
 
-scheduling::verdict judge(const child_result& result, const scheduling::exit_statuses& stop_codes);
+scheduling::run_status judge(const child_result& result,
+                             const scheduling::exit_statuses& stop_codes);
 
 /// What happened, without its cause: "exit status 3", "signal 9 (Killed)", "timeout after 2s".
 std::string describe(const child_result& result);
@@ -25,7 +26,8 @@ constexpr int status_not_executable = 126;
 /// As in a shell: 128 + the signal's number; 127 and 126 if the command cannot be executed.
 int shell_status(const child_result& result);
 
-/// All that a desk has to know.
-scheduling::run_result to_run_result(const child_result& result, const scheduling::exit_statuses& stop_codes);
+/// All that the scheduler has to know.
+scheduling::run_result to_run_result(const child_result& result,
+                                     const scheduling::exit_statuses& stop_codes);
 
 } // namespace taskwire::tools::worker

@@ -3,14 +3,15 @@
 #include <broker/advice.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
-#include <worker/leasing.hpp>
+#include <worker/copy_publisher.hpp>
+#include <worker/lease_client.hpp>
 #include <worker/options.hpp>
-#include <worker/parking.hpp>
 #include <worker/rungs.hpp>
 
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -39,13 +40,14 @@ struct work_queue {
     std::string failed;
     advice_context context;
     rungs waiting;
-    parking copies;
-    leasing leases;
+    copy_publisher copies;
+    lease_client leases;
     table consumer_arguments;
     std::uint64_t delivery_count = 0;
+    std::optional<advice> loss = {}; // why the worker cannot read it; see queue_supervisor
 };
 
-/// By the numbers that the desk gives them.
+/// By the numbers that the scheduler gives them.
 using work_queues = std::deque<work_queue>;
 
 /// "'mails', 'thumbs'"

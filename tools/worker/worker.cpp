@@ -1,11 +1,9 @@
 #include <worker/worker.hpp>
 
-#include <console/terminal.hpp>
 #include <io/escalate.hpp>
 #include <process/descendants.hpp>
 #include <worker/event_json.hpp>
-#include <worker/queue_setup.hpp>
-#include <worker/supply_options.hpp>
+#include <worker/scheduling_options.hpp>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
@@ -61,21 +59,20 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       watch_(strand_, say, context_, options.shared.reconnect.value_or(reconnect_choice{})),
       how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
-      printed_(strand_, out_, say.line()),
       carrier_(strand_, make_carrier_options(to, say)),
       queues_(make_queues()),
-      desk_(make_desk_options(options)),
-      shift_(desk_, make_shift_options(options), clock::now()),
+      scheduler_(make_scheduler_options(options)),
+      lifecycle_(scheduler_, make_lifecycle_options(options), clock::now()),
       signals_(strand_),
       watchdog_(make_stop_limits(options), make_watchdog_message(options, say)),
-      crew_(strand_, desk_,
-            run_tools{options, say, out_, printed_, family_, watchdog_,
-                      [this](const scheduling::task_event& what) { on_event(what); },
-                      examine_terminal(STDOUT_FILENO, options.shared.color),
-                      examine_terminal(STDERR_FILENO, options.shared.color)},
-            carrier_, ids_, queues_, make_handlers()),
-      lookout_(strand_, options, say, crew_, watch_, carrier_),
-      census_(strand_, queues_, crew_, carrier_, watch_, say),
+      driver_(scheduler_,
+              {strand_, options, say, out_, family_, watchdog_,
+               [this](const scheduling::task_event& what) { on_event(what); }},
+              {client_, carrier_}, ids_, queues_, make_handlers()),
+      supervisor_(strand_, options, {client_, carrier_}, queues_, driver_, watch_, say,
+                  [this](const advice& why) { fail(why); }),
+      monitor_(strand_, options, say, driver_, watch_, carrier_),
+      probe_(strand_, queues_, driver_, carrier_, watch_, say),
       changed_(strand_),
       alarm_(strand_) {
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
@@ -85,14 +82,16 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
 
 int worker::run() {
     signals_.start([this](int number) {
-        shift_.on_signal(number, exit_by_signal(number), clock::now());
+        lifecycle_.on_signal(number, exit_by_signal(number), clock::now());
         carry_out();
     });
     watchdog_.start();
     const auto on_end = [this](const std::exception_ptr& fault) {
         signals_.stop();
         alarm_.stop();
-        lookout_.stop();
+        driver_.stop_timers();
+        supervisor_.stop();
+        monitor_.stop();
         carrier_.close();
         family_->stop();
         say_.line().detach();
@@ -100,9 +99,11 @@ int worker::run() {
     };
     asio::co_spawn(strand_, work(), asio::bind_cancellation_slot(abort_start_.slot(), on_end));
     io_.run();
-    if (census_.has_lost_tasks())
-        shift_.on_vanished();
-    return shift_.exit_status();
+    if (probe_.has_lost_tasks())
+        lifecycle_.on_vanished();
+    if (const auto status = supervisor_.lost_queue_status())
+        lifecycle_.on_queue_lost(to_int(*status));
+    return lifecycle_.exit_status();
 }
 
 client_options worker::make_client_options(const connect_options& to) {
@@ -122,34 +123,34 @@ work_queues worker::make_queues() {
 }
 
 asio::awaitable<void> worker::work() {
-    watch_shift();
+    watch_lifecycle();
     std::optional<error> failure;
     try {
         co_await open();
     } catch (const error& fault) {
         failure.emplace(fault);
     } catch (const std::system_error&) {
-        if (!shift_.is_stopped())
+        if (!lifecycle_.is_stopped())
             throw;
     }
-    if (shift_.is_stopped()) { // the coroutine can await nothing more, and no task has begun
-        shift_.on_closing();
+    if (lifecycle_.is_stopped()) { // the coroutine can await nothing more, and no task has begun
+        lifecycle_.on_closing();
         if (client_)
             client_.close(asio::detached);
         co_return;
     }
     if (failure)
         fail(advise(*failure, context_));
-    const bool works = !shift_.has_fault();
+    const bool works = !lifecycle_.has_error();
     if (works) {
         start_work();
-        while (!shift_.is_over())
+        while (!lifecycle_.is_over())
             co_await changed_.wait();
         co_await await_reader();
     }
     co_await close();
     if (works)
-        lookout_.summarize(out_.written());
+        monitor_.summarize(out_.written());
 }
 
 asio::awaitable<void> worker::open() {
@@ -159,34 +160,25 @@ asio::awaitable<void> worker::open() {
         watch_.on_ended();
         on_connection_ended(why);
     });
-    using step = std::function<asio::awaitable<void>()>;
-    for (std::size_t each = 0; each < queues_.size() && !shift_.has_fault(); ++each) {
+    for (std::size_t each = 0; each < queues_.size() && !lifecycle_.has_error(); ++each) {
         context_ = queues_[each].context; // for the advice, if this throws
-        step set_up_queue = [this, each] { return prepare(queues_[each]); };
-        co_await watch_.repeat_until_done(std::move(set_up_queue), queues_[each].name);
+        co_await supervisor_.open(each);
     }
-    if (!shift_.has_fault() && !options_.command.empty())
+    if (!lifecycle_.has_error() && !options_.command.empty())
         co_await queues_.front().copies.check_permission();
-    for (std::size_t each = 0; each < queues_.size() && !shift_.has_fault(); ++each) {
-        context_ = queues_[each].context;
-        step consume = [this, each] { return crew_.open(client_, each); };
-        co_await watch_.repeat_until_done(std::move(consume), queues_[each].name);
+    if (!lifecycle_.has_error() && queues_.size() == 1) { // of several, none may hold up the start
+        std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
+        co_await watch_.repeat_until_done(std::move(step), queues_.front().name);
     }
-}
-
-asio::awaitable<void> worker::prepare(const work_queue& queue) {
-    const std::optional<advice> flaw = co_await set_up(client_, queue, options_, say_);
-    if (flaw)
-        fail(*flaw);
 }
 
 void worker::start_work() {
     say_.detail(fmt::format("working on {} at {}", names_of(queues_), context_.hosts));
-    crew_.start();
-    lookout_.on_working();
-    asio::co_spawn(strand_, census_.watch_rungs(), escalate);
-    shift_.on_working(clock::now());
-    watch_shift();
+    driver_.start();
+    monitor_.on_working();
+    asio::co_spawn(strand_, probe_.watch_rungs(), escalate);
+    lifecycle_.on_working(clock::now());
+    watch_lifecycle();
 }
 
 asio::awaitable<void> worker::await_reader() {
@@ -195,22 +187,23 @@ asio::awaitable<void> worker::await_reader() {
         is_written = true;
         changed_.now();
     });
-    while (!is_written && shift_.awaits_reader())
+    while (!is_written && lifecycle_.awaits_reader())
         co_await changed_.wait();
 }
 
 /// In order: the acknowledgements reach the broker, and the leases are deleted.
 asio::awaitable<void> worker::close() {
-    shift_.on_closing();
+    lifecycle_.on_closing();
     out_.close();
-    lookout_.on_closing();
-    census_.stop();
-    if (shift_.is_broker_silent())
+    monitor_.on_closing();
+    probe_.stop();
+    supervisor_.stop();
+    if (lifecycle_.is_broker_silent())
         client_.close(asio::detached); // soon ends what waits for an answer
-    co_await crew_.close();
-    if (watch_.is_connected() && !shift_.is_hurried())
-        co_await census_.check_rungs(); // for the last time
-    co_await crew_.end_leases();
+    co_await driver_.close();
+    if (watch_.is_connected() && !lifecycle_.is_hurried())
+        co_await probe_.check_rungs(); // for the last time
+    co_await driver_.end_leases();
     co_await carrier_.rest();
     if (client_) {
         std::error_code lost; // fail() has told

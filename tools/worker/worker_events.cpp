@@ -12,47 +12,34 @@
 
 namespace taskwire::tools::worker {
 
-namespace {
-
-/// Codes that close a channel, not its connection. Source: AMQP 0-9-1, 1.4.
-bool is_channel_error(const error& why) {
-    return why.code() == reply_code::access_refused || why.code() == reply_code::not_found ||
-           why.code() == reply_code::resource_locked ||
-           why.code() == reply_code::precondition_failed ||
-           why.code() == reply_code::content_too_large || why.code() == reply_code::no_consumers;
-}
-
-} // namespace
-
-crew::handlers worker::make_handlers() {
+driver::handlers worker::make_handlers() {
     return {
         .on_idle =
             [this] {
-                shift_.on_idle(clock::now());
-                watch_shift();
+                lifecycle_.on_idle(clock::now());
+                watch_lifecycle();
             },
-        .on_overdue = std::bind_front(&worker::on_overdue, this),
-        .on_away =
-            [this](const work_queue& queue, const error& refusal) {
-                if (!watch_.may_await_queue(refusal, queue.name))
-                    fail(advise(refusal, queue.context));
-            },
-        .on_back = [this](const work_queue& queue) { watch_.on_queue_back(queue.name); },
-        .on_lost = std::bind_front(&worker::on_lost, this),
+        .on_taken_back = std::bind_front(&worker::on_taken_back, this),
+        .on_unavailable = [this](std::size_t queue,
+                                 const error& why) { supervisor_.on_unavailable(queue, why); },
+        .on_available = [this](std::size_t queue) { watch_.on_queue_back(queues_[queue].name); },
+        .on_consumer_failed = std::bind_front(&worker::on_consumer_failed, this),
+        .on_fetch_failed = [this](std::size_t queue,
+                                  const error& why) { supervisor_.on_fetch_failed(queue, why); },
     };
 }
 
 void worker::on_event(const scheduling::task_event& what) {
-    lookout_.on_event(what);
-    shift_.on_event(what);
-    census_.on_event(what);
-    if (what.what == scheduling::task_event::kind::command_unusable)
+    monitor_.on_event(what);
+    lifecycle_.on_event(what);
+    probe_.on_event(what);
+    if (what.kind == scheduling::event_kind::command_unusable)
         fail({fmt::format("'{}': {}", options_.command.front(), what.error),
               "the task is back in the queue; check the command", exit_code::configuration});
 }
 
-void worker::on_overdue(std::size_t queue, const error& why, const std::string& task_id) {
-    shift_.on_taken_back(clock::now());
+void worker::on_taken_back(std::size_t queue, const error& why, const std::string& task_id) {
+    lifecycle_.on_taken_back(clock::now());
     advice what = advise(why, queues_[queue].context);
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())
@@ -60,26 +47,26 @@ void worker::on_overdue(std::size_t queue, const error& why, const std::string& 
         what = {"the broker has taken it back before it was done",
                 "if it ran too long, raise consumer_timeout on the broker, or give --timeout"};
     }
-    on_event({.what = scheduling::task_event::kind::taken_back,
-              .task = task_id,
+    on_event({.kind = scheduling::event_kind::taken_back,
+              .task_id = task_id,
               .error = what.problem,
               .remedy = what.remedy,
-              .from = queue});
+              .queue = queue});
 }
 
-void worker::on_lost(const work_queue& queue, const error& why) {
-    if (shift_.is(phase::closing) || is_lost_)
+void worker::on_consumer_failed(std::size_t queue, const error& why) {
+    if (lifecycle_.is(phase::closing) || is_lost_)
         return;
-    if (why.code() == reply_code::not_found && !is_away(why)) {
-        fail({fmt::format("queue '{}' was deleted", queue.name), "start again to have it created",
-              exit_code::configuration});
-        if (const std::string running = running_tasks(); !running.empty())
-            say_.info("waiting for " + running);
-    } else if (why.code() == errc::consumer_cancelled) {
-        fail({fmt::format("the broker has cancelled the consumer of queue '{}'", queue.name),
+    if (why.code() == errc::consumer_cancelled) {
+        fail({fmt::format("the broker has cancelled the consumer of queue '{}'",
+                          queues_[queue].name),
               "--on-cancel retry consumes again", exit_code::unavailable});
-    } else if (is_away(why) || is_channel_error(why)) {
-        fail(advise(why, queue.context));
+    } else if (is_channel_error(why)) {
+        const bool was_draining = scheduler_.is_draining();
+        supervisor_.on_failed(queue, why);
+        const std::string running = running_tasks();
+        if (!was_draining && scheduler_.is_draining() && !running.empty())
+            say_.info("waiting for " + running);
     } else {
         // The connection has ended; every channel reports it.
         on_connection_ended(why.reason() != nullptr ? *why.reason()
@@ -90,15 +77,15 @@ void worker::on_lost(const work_queue& queue, const error& why) {
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
     if (std::holds_alternative<client_event::lost>(event))
-        crew_.tell(&scheduling::desk::connection_lost);
+        driver_.call(&scheduling::scheduler::on_disconnected);
     if (std::holds_alternative<client_event::recovered>(event)) {
-        crew_.on_connection_back();
-        lookout_.on_reconnected();
+        driver_.on_reconnected();
+        monitor_.on_reconnected();
     }
 }
 
 void worker::on_connection_ended(const close_reason& why) {
-    if (shift_.is(phase::closing) || std::exchange(is_lost_, true))
+    if (lifecycle_.is(phase::closing) || std::exchange(is_lost_, true))
         return;
     const std::string running = running_tasks();
     fail(advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
@@ -107,8 +94,8 @@ void worker::on_connection_ended(const close_reason& why) {
                                  "again",
                                  running));
     }
-    crew_.tell(&scheduling::desk::connection_ended);
-    watch_shift();
+    driver_.call(&scheduling::scheduler::on_connection_ended);
+    watch_lifecycle();
 }
 
 /// A closed stdout ends the worker, as it ends any filter, but in order.
@@ -116,54 +103,54 @@ void worker::on_output_failure(std::error_code why) {
     watchdog_.on_abort();
     if (why != std::errc::broken_pipe)
         fail({"cannot write to stdout: " + why.message(), {}, exit_code::temporary});
-    shift_.on_output_lost(exit_by_signal(SIGPIPE), clock::now());
+    lifecycle_.on_output_lost(exit_by_signal(SIGPIPE), clock::now());
     carry_out();
 }
 
 void worker::fail(const advice& what) {
-    if (shift_.on_fault(to_int(what.code), clock::now()))
+    if (lifecycle_.on_error(to_int(what.code), clock::now()))
         say_.error(what.problem, what.remedy);
     carry_out();
 }
 
 std::string worker::running_tasks() const {
-    return options_.command.empty() ? "" : describe_tasks(desk_.running_ids());
+    return options_.command.empty() ? "" : describe_tasks(scheduler_.running_ids());
 }
 
-// --- what the shift says
+// --- what the lifecycle decides
 
 void worker::carry_out() {
-    while (const auto next = shift_.poll())
-        obey(*next);
-    crew_.carry_out();
-    watch_shift();
+    while (const auto next = lifecycle_.next_event())
+        execute(*next);
+    driver_.execute_actions();
+    watch_lifecycle();
 }
 
-void worker::watch_shift() {
-    alarm_.ring_by(shift_.deadline(), [this] {
+void worker::watch_lifecycle() {
+    alarm_.ring_by(lifecycle_.deadline(), [this] {
         watchdog_.on_stdout_written(out_.written());
-        shift_.on_deadline({out_.written(), out_.pending()}, clock::now());
+        lifecycle_.on_deadline({out_.written(), out_.pending()}, clock::now());
         carry_out();
     });
-    if (shift_.is_over())
+    if (lifecycle_.is_over())
         changed_.now();
 }
 
-void worker::obey(const scheduling::shift_event& what) {
-    using said = scheduling::shift_event::kind;
-    switch (what.what) {
+void worker::execute(const scheduling::lifecycle_event& what) {
+    using said = scheduling::lifecycle_event_kind;
+    switch (what.kind) {
     case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);
     case said::abort_start:
         return abort_start_.emit(asio::cancellation_type::terminal);
     case said::die:
-        crew_.kill();
+        driver_.kill();
         say_.line().erase();
         ::_exit(exit_by_signal(what.signal));
     case said::draining:
-        return lookout_.on_draining();
+        return monitor_.on_draining();
     case said::time_over:
-        if (shift_.is(phase::starting)) {
+        if (lifecycle_.is(phase::starting)) {
             return say_.error(
                 fmt::format("--max-time expired before the worker could take tasks from {}",
                             context_.hosts),
@@ -171,15 +158,15 @@ void worker::obey(const scheduling::shift_event& what) {
         }
         [[fallthrough]];
     default:
-        return lookout_.say(describe(what, options_, context_.hosts));
+        return monitor_.say(describe(what, options_, context_.hosts));
     }
 }
 
 asio::awaitable<void> worker::look_for_tasks() {
-    const census::finding found = co_await census_.look_for_tasks();
+    const queue_probe::finding found = co_await probe_.look_for_tasks();
     if (found.refusal)
         fail(*found.refusal);
-    shift_.on_answer(found.is_empty, clock::now());
+    lifecycle_.on_answer(found.is_empty, clock::now());
     carry_out();
 }
 

@@ -83,7 +83,8 @@ bool task_book::has_deadly() const {
     return std::ranges::any_of(entries_, [](const entry& each) { return each.plan.is_deadly; });
 }
 
-void task_book::judge(bool in_peace, bool are_alone, const tools::scheduling::ladder& rules) const {
+void task_book::judge(bool in_peace, bool are_alone,
+                      const tools::scheduling::retry_policy& rules) const {
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
         if (!in_peace)
@@ -98,7 +99,8 @@ void task_book::judge(bool in_peace, bool are_alone, const tools::scheduling::la
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();
         check(each.begun == attempts + (each.has_failed ? 0 : 1), "each attempt begins once");
-        const bool is_kept = each.has_failed && rules.at_end == tools::scheduling::next_step::keep;
+        const bool is_kept =
+            each.has_failed && rules.at_end == tools::scheduling::failure_action::keep;
         check(each.copies == (is_kept ? 1U : 0U), "a task that is over leaves no copy behind");
     }
 }

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include <scheduler/ladder.hpp>
+#include <scheduler/retry_policy.hpp>
 
 #include <simulation/tasks/timeline.hpp>
 
@@ -62,7 +62,7 @@ class task_book {
 
     /// At the end. `in_peace`: there were no faults but stops. `are_alone`: each worker runs one
     /// task at a time, so that none dies with another.
-    void judge(bool in_peace, bool are_alone, const tools::scheduling::ladder& rules) const;
+    void judge(bool in_peace, bool are_alone, const tools::scheduling::retry_policy& rules) const;
 
   private:
     struct entry {

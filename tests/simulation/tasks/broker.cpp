@@ -14,12 +14,13 @@ bool is_lease(const std::string& name) {
 } // namespace
 
 broker::broker(timeline& time, task_book& book, const settings& how)
-    : time_(time), book_(book), how_(how) {
+    : time_(time), book_(book), how_(how), outages_(how.traits.size()) {
     declare(tasks, {});
     declare(failed, {});
 }
 
 void broker::close(session which) {
+    closed_.insert(which);
     cancel(which);
     for (auto each = unacked_.begin(); each != unacked_.end();) {
         const auto found = each++;
@@ -168,37 +169,86 @@ time_point broker::ready_since(std::size_t number) const {
     return at == std::ssize(ready) ? never : ready.begin()[at].ready_at;
 }
 
+tools::queue_counts broker::count(std::size_t number) const {
+    if (time_.now() < available_since(number))
+        return {};
+    const auto queue_of = [this](const message& each) { return book_.plan(each.task).queue; };
+    const auto is_consumer = [number](const auto& each) { return each.second.queue == number; };
+    return {
+        static_cast<std::uint32_t>(std::ranges::count(queues_.at(tasks).ready, number, queue_of)),
+        static_cast<std::uint32_t>(std::ranges::count_if(consumers_, is_consumer))};
+}
+
+void broker::make_unavailable(std::size_t number, duration time) {
+    if (time_.now() < available_since(number))
+        return;
+    outages_[number] = {time_.now(), time_.now() + time};
+    time_.after(time, [this] { deliver(); });
+}
+
+bool broker::has_had_trouble_lately() const {
+    const time_point since = time_.now() - std::chrono::seconds{12};
+    return alarm_end_ > since || std::ranges::any_of(outages_, [since](const outage& each) {
+               return each.until > since;
+           });
+}
+
 /// To the consumers in turn.
 void broker::deliver() {
-    auto& ready = queues_.at(tasks).ready;
-    const auto held_by = [this](session which) {
-        return static_cast<std::size_t>(std::ranges::count_if(
-            unacked_, [&](const auto& each) { return each.second.by == which; }));
-    };
+    const auto& ready = queues_.at(tasks).ready;
     for (std::size_t left = consumers_.size(); left > 0 && !ready.empty(); --left) {
         auto next = consumers_.upper_bound(served_);
         if (next == consumers_.end())
             next = consumers_.begin();
         served_ = next->first;
-        const auto at = first_of(next->second.queue);
-        if (at == std::ssize(ready) || held_by(served_) >= next->second.prefetch_count)
+        if (!may_receive(served_))
             continue;
         left = consumers_.size() + 1;
-        const auto number = hand_out(served_, tasks, at);
-        next->second.on_delivery({number, unacked_.at(number).what});
-        if (how_.ack_timeout.count() == 0)
-            continue;
-        time_.after(how_.ack_timeout,
-                    [this, which = served_, number, tell = next->second.on_overdue] {
-                        if (!unacked_.contains(number))
-                            return;
-                        for (const auto& [tag, each] : unacked_)
-                            if (each.by == which)
-                                book_.on_overdue(each.what.task);
-                        close(which);
-                        tell();
-                    });
+        deliver_first(served_, next->second);
     }
+}
+
+bool broker::may_receive(session which) const {
+    const consumer& own = consumers_.at(which);
+    if (first_of(own.queue) == std::ssize(queues_.at(tasks).ready) ||
+        time_.now() < available_since(own.queue))
+        return false;
+    const auto oldest = std::ranges::find_if(
+        consumers_, [&own](const auto& each) { return each.second.queue == own.queue; });
+    const auto held = std::ranges::count_if(
+        unacked_, [which](const auto& each) { return each.second.by == which; });
+    return static_cast<std::size_t>(held) < own.prefetch_count &&
+           (!traits(own.queue).has_single_active_consumer || oldest->first == which);
+}
+
+void broker::deliver_first(session which, const consumer& to) {
+    const auto number = hand_out(which, tasks, first_of(to.queue));
+    to.on_delivery({number, unacked_.at(number).what});
+    if (!to.may_time_out)
+        return;
+    time_.after(how_.ack_timeout, [this, which, number, tell = to.on_overdue] {
+        if (!unacked_.contains(number))
+            return;
+        for (const auto& [tag, each] : unacked_)
+            if (each.by == which)
+                book_.on_overdue(each.what.task);
+        close(which);
+        tell();
+    });
+}
+
+std::optional<std::uint32_t> broker::get(session which, const consumer& to, std::size_t count,
+                                         bool is_isolated) {
+    if (time_.now() < available_since(to.queue)) {
+        check(is_isolated || !how_.expects_calm ||
+                  time_.now() < outages_[to.queue].since + std::chrono::seconds{3},
+              "a queue that has no leader does not cost the other queues their connection");
+        has_closed_connection_ = has_closed_connection_ || !is_isolated;
+        return std::nullopt;
+    }
+    for (; count > 0 && !closed_.contains(which) && ready_since(to.queue) != never; --count)
+        deliver_first(which, to);
+    return this->count(to.queue).ready;
 }
 
 std::optional<std::uint64_t> broker::take_oldest(session which, const std::string& name,

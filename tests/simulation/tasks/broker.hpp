@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -8,7 +9,9 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include <scheduler/options.hpp>
 #include <scheduler/queue_counts.hpp>
 #include <task_format/delay.hpp>
 
@@ -59,13 +62,16 @@ class broker {
         std::function<void()> on_deleted; ///< its queue
         std::size_t queue = 0;
         std::size_t prefetch_count = 1;
+        bool may_time_out = true;
     };
     struct settings {
+        bool expects_calm = false;     ///< no worker is suspended
         bool counts_deliveries = true; ///< the queue of tasks is a quorum queue
         bool forgives_returns = false; ///< it does not count those (RabbitMQ 4.3)
-        duration ack_timeout{};        ///< of consumers; 0: none
+        duration ack_timeout{};
         /// A policy sends delayed tasks back from their rungs after it.
         std::chrono::milliseconds rung_time_max = std::chrono::milliseconds::max();
+        std::vector<tools::scheduling::queue_traits> traits; ///< of each queue of tasks
     };
 
     broker(timeline& time, task_book& book, const settings& how);
@@ -90,6 +96,10 @@ class broker {
     /// From a queue of tasks.
     void consume(session which, consumer how);
     void cancel(session which) { consumers_.erase(which); }
+    /// Delivers up to `count` tasks at once. Returns how many are left; nothing without a leader,
+    /// which costs the connection unless that `is_isolated` from the worker's other tasks.
+    std::optional<std::uint32_t> get(session which, const consumer& to, std::size_t count,
+                                     bool is_isolated);
     /// Returns the turn of the oldest copy in the queue of a lease. Removes it if that is not above
     /// `turn`.
     std::optional<std::uint64_t> take_oldest(session which, const std::string& name,
@@ -103,6 +113,25 @@ class broker {
     void lose_leader(const std::string& name, duration time);
     bool has_leader(const std::string& name) const;
     std::size_t ready_count(const std::string& name) const { return queues_.at(name).ready.size(); }
+
+    // queues of tasks, by their numbers
+    const tools::scheduling::queue_traits& traits(std::size_t number) const {
+        return how_.traits[number];
+    }
+    tools::queue_counts count(std::size_t number) const;
+    /// For so long it has no leader: it delivers nothing, and claims to be empty.
+    void make_unavailable(std::size_t number, duration time);
+    /// In the future while it is unavailable.
+    time_point available_since(std::size_t number) const { return outages_[number].until; }
+    /// True if a fetch from an unavailable queue has cost a connection.
+    bool has_closed_connection() const { return has_closed_connection_; }
+
+    /// For so long the broker blocks connections that publish.
+    void raise_alarm(duration time) { alarm_end_ = std::max(alarm_end_, time_.now() + time); }
+    time_point alarm_end() const { return alarm_end_; }
+    bool has_alarm() const { return time_.now() < alarm_end_; }
+    /// True if the answer to a probe may be late.
+    bool has_had_trouble_lately() const;
 
     /// Since when that queue of tasks has had its first one ready; `never` if it is empty.
     time_point ready_since(std::size_t number) const;
@@ -130,9 +159,15 @@ class broker {
         std::string from;
         message what;
     };
+    struct outage {
+        time_point since;
+        time_point until;
+    };
     using place = std::map<std::uint64_t, unacked>::iterator;
 
     void deliver();
+    bool may_receive(session which) const;
+    void deliver_first(session which, const consumer& to);
     void give_back(place which, bool is_failure = true);
     void put(const std::string& name, message what);
     void expire(const std::string& name);
@@ -145,8 +180,12 @@ class broker {
     settings how_;
     std::map<std::string, queue> queues_;
     std::set<std::string> orphans_;
+    std::set<session> closed_;
     std::map<std::uint64_t, unacked> unacked_;
     std::map<session, consumer> consumers_;
+    std::vector<outage> outages_; ///< the last of each queue of tasks
+    time_point alarm_end_;
+    bool has_closed_connection_ = false;
     time_point full_until_;
     session last_session_ = 0;
     session served_ = 0; ///< last, of the consumers

@@ -30,10 +30,10 @@ void end_conduct::on_fault(int status) {
     on_drain();
 }
 
-void end_conduct::see(const tools::scheduling::shift_event& what) {
-    using kind = tools::scheduling::shift_event::kind;
+void end_conduct::see(const tools::scheduling::lifecycle_event& what) {
+    using kind = tools::scheduling::lifecycle_event_kind;
     const auto now = time_.now();
-    switch (what.what) {
+    switch (what.kind) {
     case kind::ask_if_empty:
         check(options_.ends_when_empty && !std::exchange(is_asking_, true),
               "a worker asks one question at a time, and only if it is to end when all is done");

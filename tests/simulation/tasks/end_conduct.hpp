@@ -4,18 +4,18 @@
 #include <cstdint>
 #include <optional>
 
-#include <scheduler/shift.hpp>
+#include <scheduler/lifecycle.hpp>
 
 #include <simulation/tasks/timeline.hpp>
 
 namespace taskwire::simulation::tasks {
 
-/// The judge of one worker's end. It sees what goes into the shift and what comes out, and nothing
-/// of its state. *Source*: taskwire-worker --help, "When to end" and the exit statuses.
+/// The judge of one worker's end. It sees what goes into the lifecycle and what comes out, and
+/// nothing of its state. *Source*: taskwire-worker --help, "When to end" and the exit statuses.
 class end_conduct {
   public:
-    end_conduct(const timeline& time, const tools::scheduling::shift_options& options,
-                const tools::scheduling::desk_options& rules)
+    end_conduct(const timeline& time, const tools::scheduling::lifecycle_options& options,
+                const tools::scheduling::scheduler_options& rules)
         : time_(time),
           options_(options),
           rules_(rules),
@@ -37,8 +37,8 @@ class end_conduct {
     /// A task goes back. `is_final`: this worker will not take it again.
     void on_unfinished(bool is_final) { may_have_left_work_ |= is_final || has_count(); }
 
-    // what the shift says
-    void see(const tools::scheduling::shift_event& what);
+    // what the lifecycle says
+    void see(const tools::scheduling::lifecycle_event& what);
     /// It has no more to say. `idle_since`: nothing unless the worker surely waits for tasks.
     void on_quiet(std::optional<time_point> idle_since) const;
     /// Nothing more will happen to it.
@@ -53,13 +53,13 @@ class end_conduct {
 
   private:
     bool awaits_end() const { return options_.ends_when_empty || options_.idle_time_max; }
-    bool has_count() const { return rules_.task_count_max != UINT64_MAX; }
+    bool has_count() const { return rules_.task_count_max.has_value(); }
     bool is_drain_over() const;
     void on_drain() { drained_at_ = std::min(drained_at_, time_.now()); }
 
     const timeline& time_;
-    const tools::scheduling::shift_options& options_;
-    const tools::scheduling::desk_options& rules_;
+    const tools::scheduling::lifecycle_options& options_;
+    const tools::scheduling::scheduler_options& rules_;
     time_point began_at_;
     time_point busy_at_; ///< last
     time_point drained_at_ = never;

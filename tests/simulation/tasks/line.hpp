@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -38,6 +39,14 @@ class line {
     /// The broker has closed it.
     void forget_channel(broker::session which) { std::erase(wire_->channels, which); }
     const std::vector<broker::session>& channels() const;
+
+    /// True if it is open, and not cut.
+    bool is_intact() const { return wire_ && !wire_->is_cut; }
+    /// The broker reads nothing from it until then, as during an alarm.
+    void block_until(time_point end) {
+        if (wire_)
+            wire_->there_at = std::max(wire_->there_at, end);
+    }
 
     /// Both ends learn it later, in any order.
     void cut(duration told_here_after, duration told_there_after);

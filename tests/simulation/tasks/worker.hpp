@@ -9,34 +9,37 @@
 #include <set>
 #include <vector>
 
-#include <scheduler/desk.hpp>
-#include <scheduler/shift.hpp>
+#include <scheduler/lifecycle.hpp>
+#include <scheduler/scheduler.hpp>
 
 #include <simulation/tasks/conduct.hpp>
 #include <simulation/tasks/end_conduct.hpp>
 #include <simulation/tasks/line.hpp>
+#include <simulation/tasks/scheduling_rules.hpp>
 
 namespace taskwire::simulation::tasks {
 
 /// How a worker is called, and what it meets.
 struct worker_options {
-    tools::scheduling::desk_options desk;
-    tools::scheduling::shift_options shift;
+    std::string name;
+    tools::scheduling::scheduler_options scheduling;
+    tools::scheduling::lifecycle_options lifecycle;
+    scheduling_rules::setting setting;
+    bool has_command = true;       ///< else it writes the bodies to its reader
     bool counts_deliveries = true; ///< the queue of tasks does
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
     duration clock_error{};
-    bool is_undisturbed = false;  ///< no fault befalls it, and its connections are quick
     bool is_of_format_1 = false;  ///< it neither reads nor writes a delay_note
     bool reader_may_stall = true; ///< for good, at a stop
     bool has_command_file = true;
-    bool has_rungs = true; ///< for tasks that fail; else it may not declare them
+    bool has_retry_queues = true; ///< for tasks that fail; else it may not declare them
     bool may_publish = true;
     bool reconnects = true;
 };
 
-/// One worker process: the real desk and shift, with hands that reach into the model broker. It has
-/// one connection with a channel for each slot, and one for its copies.
+/// One worker process: the real scheduler and lifecycle, with a driver that reaches into the model
+/// broker. It has one connection for its tasks, and one for its copies and probes.
 class worker {
   public:
     /// `on_death`: a task has killed it, or it has ended.
@@ -47,9 +50,11 @@ class worker {
         self_.suspend(pause);
         judge_.on_suspended();
     }
+    /// True if it would only poll from now on.
+    bool is_at_rest() const;
     /// Nothing more will happen.
     void judge() const {
-        judge_.on_rest(consumer_count());
+        judge_.on_rest(takes_tasks());
         end_judge_.on_rest();
     }
     /// It gets so many signals, within some seconds.
@@ -60,76 +65,76 @@ class worker {
 
   private:
     using task_number = tools::scheduling::delivery_number;
+    /// A channel that delivers tasks.
+    struct task_channel {
+        line* over = nullptr;
+        broker::session session = 0; ///< 0: none
+        tools::scheduling::origin from = {};
+    };
     struct taken_task {
         message what;
-        broker::session by = 0;
+        task_channel by;
         std::uint64_t tag = 0;
-        std::vector<task_number> run_with = {}; ///< itself, and the rest of its batch
     };
-    struct task_channel {
-        broker::session session = 0; ///< 0: it does not consume
-        bool is_wanted = true;
-        std::size_t prefetch_count = 1;
-        bool has_ended = false;
-        tools::scheduling::channel_phase phase = tools::scheduling::channel_phase::ended;
+    struct consumer {
+        task_channel channel = {};
+        std::size_t prefetch = 1;
+        bool is_wanted = false;
+        bool is_cancelling = false;
+    };
+    struct active_run {
+        std::uint64_t number = 0;
+        std::vector<task_number> tasks = {};
     };
 
-    // what happens
-    void on_open();
-    void on_lost();
-    void consume(std::size_t channel);
-    void on_delivery(std::size_t channel, broker::session by, const delivery& next);
-    void on_overdue(std::size_t channel, broker::session by);
-    void on_deleted(std::size_t channel, broker::session by);
-    void on_command_end(task_number task, std::uint64_t run);
-    void set_phase(std::size_t channel, tools::scheduling::channel_phase phase);
-    tools::scheduling::channel_phase resting_phase(std::size_t channel) const;
-
-    // what the desk orders
+    // worker.cpp
     void carry_out();
     void judge_quiet();
+    bool takes_tasks() const;
     void wake_at(time_point when, time_point& armed_for, timeline::action what);
-    template <class Order>
-    void see_and_obey(const Order& what) {
-        judge_.see(what);
-        obey(what);
-    }
-    void obey(const tools::scheduling::order::run& what);
-    void obey(const tools::scheduling::order::terminate& what);
-    void obey(const tools::scheduling::order::settle& what);
-    void obey(const tools::scheduling::order::forget& what) { taken_.erase(what.delivery); }
-    void obey(const tools::scheduling::order::copy& what);
-    void obey(const tools::scheduling::order::drop_copy& what) { copies_.erase(what.task); }
-    void obey(const tools::scheduling::order::rest& what);
-    void obey(const tools::scheduling::order::resume& what);
-    void obey(const tools::scheduling::order::look& what);
-    void obey(const tools::scheduling::order::settle_row& what);
-    void obey(const tools::scheduling::order::cancel& what);
-    void obey(const tools::scheduling::order::lease& what);
-    void obey(const tools::scheduling::order::remove& what);
-    void obey(const tools::scheduling::order::tell& what);
-    tools::scheduling::copy_result why_not_kept(const tools::scheduling::order::copy& what) const;
-    std::size_t consumer_count() const;
-    void rest(std::size_t channel);
-    void end_run(task_number task, tools::scheduling::run_result how);
+    void on_delivery(const task_channel& by, const delivery& next);
+    void execute(const tools::scheduling::action::settle& what);
+    void execute(const tools::scheduling::action::forget& what);
+    void execute(const tools::scheduling::action::publish& what);
+    void execute(const tools::scheduling::action::drain&) {}
+    void execute(const tools::scheduling::task_event& event);
+    tools::scheduling::publish_result why_not_kept(const tools::scheduling::outgoing& what) const;
 
-    // worker_bodies.cpp
-    bool pass(std::size_t channel, broker::session by, const delivery& next);
-    void write(task_number task, std::uint64_t lost_runs);
+    // worker_channels.cpp
+    void on_open();
+    void on_lost();
+    void execute(const tools::scheduling::action::subscribe& what);
+    void execute(const tools::scheduling::action::cancel& what);
+    void execute(const tools::scheduling::action::poll& what);
+    void execute(const tools::scheduling::action::fetch& what);
+    void consume(std::size_t number);
+    task_channel channel_for(const tools::scheduling::action::fetch& what);
+    broker::consumer receiver(const task_channel& on);
+    void on_unsubscribed(std::size_t number);
+    void on_overdue(const task_channel& on);
+    void on_deleted(const task_channel& on);
+    void reopen_later(std::size_t queue);
+
+    // worker_runs.cpp
+    void execute(const tools::scheduling::action::run& what);
+    void execute(const tools::scheduling::action::terminate& what);
+    void on_command_end(std::size_t slot, std::uint64_t run);
+    void end_run(std::size_t slot, const tools::scheduling::run_result& how);
     void on_written();
-    void forget_body(task_number task);
+
+    // worker_leases.cpp
+    void execute(const tools::scheduling::action::lease& what);
+    void execute(const tools::scheduling::action::delete_lease& what);
 
     // worker_end.cpp
     void on_signal(int number);
     void on_stop();
     void await_end(duration time_left);
     void fail(int status);
-    void obey(const tools::scheduling::shift_event& what);
+    void execute(const tools::scheduling::lifecycle_event& what);
     void ask_if_empty();
-    void watch_shift();
+    void watch_lifecycle();
     void close(int steps_left);
-
-    static constexpr task_number forgotten = 0;
 
     surroundings& all_;
     broker& host_;
@@ -139,23 +144,24 @@ class worker {
     process self_;
     line input_;
     line output_;
-    tools::scheduling::desk desk_;
-    tools::scheduling::shift shift_;
+    tools::scheduling::scheduler scheduler_;
+    tools::scheduling::lifecycle lifecycle_;
     end_conduct end_judge_;
     conduct judge_;
-    std::vector<task_channel> channels_;
+    scheduling_rules rules_;
+    std::map<std::size_t, consumer> consumers_;
+    std::vector<task_channel> fetch_channels_; ///< by queue
     std::map<task_number, taken_task> taken_;
-    std::map<task_number, std::uint64_t> runs_; ///< commands that run: each has a number of its own
-    std::map<task_number, std::uint64_t> copies_; ///< on their way, likewise
-    std::vector<std::string> leases_;             ///< all that it has declared
-    std::set<task_number>
-        unread_runs_; ///< of those that run: they have ended, but for their output
-    std::deque<task_number> unwritten_; ///< bodies
+    std::map<std::size_t, active_run> runs_;           ///< by slot
+    std::vector<std::string> leases_;                  ///< all that it has declared
+    std::set<std::size_t> unread_runs_;                ///< they have ended, but for their output
+    std::deque<std::optional<std::size_t>> unwritten_; ///< the slots of bodies, unless terminated
     tools::scheduling::reader_state reader_;
     std::optional<time_point> idle_since_;
     std::uint64_t last_number_ = 0;
-    time_point desk_armed_for_ = never;
-    time_point shift_armed_for_ = never;
+    std::size_t fetch_count_ = 0; ///< in flight
+    time_point scheduler_armed_for_ = never;
+    time_point lifecycle_armed_for_ = never;
     bool is_reader_stalled_ = false; ///< for good
     bool is_lost_ = false;           ///< its connection, for good
     bool is_signalled_ = false;

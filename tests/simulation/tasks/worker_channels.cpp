@@ -1,3 +1,4 @@
+// How the worker takes tasks: its consumers, polls and fetches.
 #include <simulation/tasks/worker.hpp>
 
 #include <memory>
@@ -5,18 +6,21 @@
 
 namespace taskwire::simulation::tasks {
 
-using tools::scheduling::channel_phase;
-namespace order = tools::scheduling::order;
+using namespace std::chrono_literals;
+namespace action = tools::scheduling::action;
 
 void worker::on_open() {
     if (is_lost_ || is_dead_)
         return;
-    if (shift_.is(tools::scheduling::shift::phase::starting))
-        shift_.on_working(self_.now());
-    desk_.connection_open(options_.is_broker_patient, self_.now());
-    for (std::size_t number = 0; number < channels_.size(); ++number)
-        if (channels_[number].is_wanted)
+    if (lifecycle_.is(tools::scheduling::lifecycle::phase::starting)) {
+        for (std::size_t queue = 0; queue < fetch_channels_.size(); ++queue)
+            scheduler_.open_queue(queue, host_.traits(queue), self_.now());
+        lifecycle_.on_working(self_.now());
+    }
+    for (const auto& [number, each] : consumers_)
+        if (each.is_wanted)
             consume(number);
+    scheduler_.on_connected(options_.is_broker_patient, self_.now());
     carry_out();
 }
 
@@ -24,135 +28,167 @@ void worker::on_lost() {
     if (is_lost_)
         return;
     judge_.on_loss({});
-    desk_.connection_lost(self_.now());
-    for (std::size_t number = 0; number < channels_.size(); ++number)
-        if (std::exchange(channels_[number].session, 0) != 0)
-            set_phase(number, resting_phase(number));
+    rules_.on_claims_lost({});
+    scheduler_.on_disconnected(self_.now());
+    for (auto& [number, each] : consumers_)
+        each.channel.session = 0;
+    for (task_channel& each : fetch_channels_)
+        each.session = 0;
     carry_out();
     if (options_.reconnects)
         return;
     is_lost_ = true;
     fail(69);
     end_judge_.on_final_loss();
-    desk_.connection_ended(self_.now());
+    scheduler_.on_connection_ended(self_.now());
     carry_out();
 }
 
-channel_phase worker::resting_phase(std::size_t channel) const {
-    return channels_[channel].has_ended   ? channel_phase::ended
-           : channels_[channel].is_wanted ? channel_phase::changing
-                                          : channel_phase::at_rest;
+// --- consumers
+
+void worker::execute(const action::subscribe& what) {
+    consumers_[what.consumer] = {.channel = {&input_, 0, {what.queue, what.consumer}},
+                                 .prefetch = what.prefetch,
+                                 .is_wanted = true};
+    consume(what.consumer);
 }
 
-void worker::set_phase(std::size_t channel, channel_phase phase) {
-    if (std::exchange(channels_[channel].phase, phase) != phase)
-        desk_.channel_is(channel, phase, self_.now());
-}
-
-void worker::consume(std::size_t channel) {
+void worker::consume(std::size_t number) {
     if (input_.session() == 0)
         return; // it will, once the connection is open
-    const auto session = input_.open_channel();
-    channels_[channel].session = session;
-    set_phase(channel, channel_phase::consuming);
-    const auto back = input_.way_back();
-    const auto queue = options_.desk.queue_of(channel);
-    const auto prefetch_count = channels_[channel].prefetch_count;
-    input_.send([=, this, &host = host_] {
-        host.consume(session, {[=, this](const delivery& next) {
-                                   back([=, this] { on_delivery(channel, session, next); });
-                               },
-                               [=, this] { back([=, this] { on_overdue(channel, session); }); },
-                               [=, this] { back([=, this] { on_deleted(channel, session); }); },
-                               queue, prefetch_count});
+    consumer& own = consumers_.at(number);
+    own.channel.session = input_.open_channel();
+    broker::consumer request = receiver(own.channel);
+    request.prefetch_count = own.prefetch;
+    request.may_time_out = !options_.is_broker_patient || !options_.has_command;
+    input_.send([&host = host_, session = own.channel.session, request] {
+        host.consume(session, request);
     });
 }
 
-/// The broker has closed the channel, and delivers its task again. Of a channel that rests, only an
-/// acknowledgement tells that.
-void worker::on_overdue(std::size_t channel, broker::session by) {
-    input_.forget_channel(by);
-    if (channels_[channel].session != by)
-        return;
-    channels_[channel].session = 0;
-    judge_.on_loss(channel);
-    end_judge_.on_taken_back();
-    shift_.on_taken_back(self_.now());
-    desk_.channel_overdue(channel, self_.now());
-    if (channels_[channel].is_wanted)
-        consume(channel);
-    else
-        set_phase(channel, resting_phase(channel));
+broker::consumer worker::receiver(const task_channel& on) {
+    const auto back = on.over->way_back();
+    return {[=, this](const delivery& next) { back([=, this] { on_delivery(on, next); }); },
+            [=, this] { back([=, this] { on_overdue(on); }); },
+            [=, this] { back([=, this] { on_deleted(on); }); }, on.from.queue};
+}
+
+/// Deliveries that cross the cancel come before its answer.
+void worker::execute(const action::cancel& what) {
+    consumer& own = consumers_.at(what.consumer);
+    own.is_wanted = false;
+    own.is_cancelling = true;
+    input_.call([&host = host_, session = own.channel.session] { host.cancel(session); },
+                [this, number = what.consumer](bool) {
+                    self_.after(0s, [this, number] { on_unsubscribed(number); });
+                });
+}
+
+void worker::on_unsubscribed(std::size_t number) {
+    consumers_.at(number) = {};
+    scheduler_.on_unsubscribed(number, self_.now());
     carry_out();
 }
 
-void worker::on_deleted(std::size_t channel, broker::session by) {
-    task_channel& gone = channels_[channel];
-    if (gone.session != by)
+/// The broker has closed the channel, and delivers its tasks again. Only a consumer is told that
+/// at once; on other channels the worker may not notice before an acknowledgement fails.
+void worker::on_overdue(const task_channel& on) {
+    on.over->forget_channel(on.session);
+    task_channel& current = on.from.consumer ? consumers_.at(*on.from.consumer).channel
+                                             : fetch_channels_[on.from.queue];
+    if (current.session != on.session)
         return;
-    gone = {.is_wanted = false, .has_ended = true};
-    const std::size_t queue = options_.desk.queue_of(channel);
-    const bool is_unexpected = desk_.takes_tasks();
-    desk_.channel_ended(channel, false, self_.now());
+    current.session = 0;
+    if (!on.from.consumer && all_.roll.chance(50))
+        return;
+    judge_.on_loss(on.from);
+    rules_.on_claims_lost(on.from);
+    end_judge_.on_taken_back();
+    lifecycle_.on_taken_back(self_.now());
+    if (on.from.consumer && consumers_.at(*on.from.consumer).is_wanted)
+        consume(*on.from.consumer);
+    scheduler_.on_channel_lost(on.from, tools::scheduling::channel_loss::timed_out, self_.now());
     carry_out();
-    judge_.on_deleted(queue);
-    desk_.queue_deleted(queue, self_.now());
-    if (is_unexpected)
+}
+
+/// With several queues the worker goes on, and takes the queue up again when it is back.
+void worker::on_deleted(const task_channel& on) {
+    if (consumers_.at(on.from.consumer.value_or(0)).channel.session != on.session)
+        return;
+    const bool is_unexpected = !scheduler_.is_draining();
+    judge_.on_deleted(on.from.queue);
+    rules_.on_queue_open(on.from.queue, false);
+    scheduler_.on_queue_deleted(on.from.queue, self_.now());
+    if (options_.scheduling.has_several_queues())
+        reopen_later(on.from.queue);
+    else if (is_unexpected)
         fail(78);
     carry_out();
 }
 
-void worker::obey(const order::rest& what) {
-    channels_[what.channel].is_wanted = false;
-    rest(what.channel);
+void worker::reopen_later(std::size_t queue) {
+    self_.after(1s, [this, queue] {
+        rules_.on_queue_open(queue, true);
+        scheduler_.open_queue(queue, host_.traits(queue), self_.now());
+        carry_out();
+    });
 }
 
-void worker::obey(const order::look& what) {
-    const auto is_empty = std::make_shared<bool>();
-    input_.call(
-        [&host = host_, is_empty, queue = options_.desk.queue_of(what.channel)] {
-            *is_empty = host.ready_since(queue) == never;
-        },
-        [=, this](bool is_answered) {
-            desk_.looked(what.channel, is_answered && *is_empty, self_.now());
-            carry_out();
-        });
-}
+// --- polls and fetches
 
-void worker::obey(const order::cancel&) {
-    for (std::size_t number = 0; number < channels_.size(); ++number) {
-        channels_[number].is_wanted = false;
-        channels_[number].has_ended = true;
-        rest(number);
-    }
-}
-
-/// Deliveries that cross with the cancel come before its answer.
-void worker::rest(std::size_t channel) {
-    const auto session = channels_[channel].session;
-    if (session == 0)
-        return set_phase(channel, resting_phase(channel));
-    if (channels_[channel].phase == channel_phase::changing)
-        return; // it was told so before
-    set_phase(channel, channel_phase::changing);
-    input_.call([&host = host_, session] { host.cancel(session); },
-                [this, channel, session](bool) {
-                    if (channels_[channel].session != session)
-                        return;
-                    channels_[channel].session = 0;
-                    if (channels_[channel].is_wanted)
-                        consume(channel);
-                    else
-                        set_phase(channel, resting_phase(channel));
+void worker::execute(const action::poll& what) {
+    const auto counts = std::make_shared<tools::queue_counts>();
+    input_.call([&host = host_, counts, what] { *counts = host.count(what.queue); },
+                [=, this](bool is_answered) {
+                    scheduler_.on_polled(what.queue,
+                                         is_answered ? std::optional(*counts) : std::nullopt,
+                                         self_.now());
                     carry_out();
                 });
 }
 
-void worker::obey(const order::resume& what) {
-    channels_[what.channel].is_wanted = true;
-    channels_[what.channel].prefetch_count = what.prefetch_count;
-    if (channels_[what.channel].session == 0) // else when its cancel is answered
-        consume(what.channel);
+worker::task_channel worker::channel_for(const action::fetch& what) {
+    line& over = what.is_probe ? output_ : input_;
+    task_channel& usual = fetch_channels_[what.queue];
+    if (over.session() == 0)
+        return {&over};
+    if (what.is_probe || what.count > 1)
+        return {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
+    if (usual.session == 0)
+        usual = {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
+    return usual;
+}
+
+/// Without a leader a probe fails after a while, and any other fetch costs the connection.
+void worker::execute(const action::fetch& what) {
+    ++fetch_count_;
+    const auto finish = [this, what](std::optional<std::uint32_t> ready) {
+        --fetch_count_;
+        scheduler_.on_fetched(what, ready, self_.now());
+        carry_out();
+    };
+    if (what.is_probe && host_.has_alarm())
+        return self_.after(0s, [finish] { finish({}); });
+    const task_channel on = channel_for(what);
+    const auto ready = std::make_shared<std::optional<std::uint32_t>>();
+    const auto request = [&host = host_, on, what, ready,
+                          to = on.session == 0 ? broker::consumer{} : receiver(on)] {
+        *ready = host.get(on.session, to, what.count, what.is_probe);
+    };
+    on.over->call(request, [=, this](bool is_answered) {
+        if (!is_answered || *ready)
+            return finish(is_answered && what.count == 1 ? *ready : std::nullopt);
+        if (!what.is_probe) {
+            input_.cut(0s, 0s);
+            return finish({});
+        }
+        self_.after(all_.roll.between(duration{0}, duration{10s}), [=, this] {
+            rules_.on_queue_open(what.queue, false);
+            scheduler_.close_queue(what.queue, self_.now());
+            reopen_later(what.queue);
+            finish({});
+        });
+    });
 }
 
 } // namespace taskwire::simulation::tasks

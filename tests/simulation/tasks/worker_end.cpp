@@ -1,4 +1,4 @@
-// The worker's end: signals, faults, its reader, and what the shift says to them.
+// The worker's end: signals, faults, its reader, and what the lifecycle says to them.
 #include <simulation/tasks/worker.hpp>
 
 #include <array>
@@ -9,14 +9,15 @@
 namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
-using tools::scheduling::shift;
-using tools::scheduling::shift_event;
+using tools::scheduling::lifecycle;
+using tools::scheduling::lifecycle_event;
+using tools::scheduling::lifecycle_event_kind;
 
 namespace {
 
-constexpr std::array shift_event_names{"ask_if_empty",  "abort_start",     "die",       "draining",
-                                       "idle_for_long", "empty",           "time_over", "stopped",
-                                       "hurried",       "drain_time_over", "unread",    "silent"};
+constexpr std::array lifecycle_event_names{
+    "ask_if_empty", "abort_start", "die",     "draining",        "idle_for_long", "empty",
+    "time_over",    "stopped",     "hurried", "drain_time_over", "unread",        "silent"};
 
 /// From the end of the last command: copies get 3 + 3 s, returns 5, the broker 8, and so on.
 constexpr auto end_time_max = 60s;
@@ -37,17 +38,18 @@ void worker::stop(unsigned signal_count) {
 /// A service manager sends its signal to the commands, too, before or after.
 void worker::on_signal(int number) {
     const auto signal_commands = [this] {
-        if (!options_.desk.has_commands || !all_.roll.chance(20))
+        if (!options_.has_command || !all_.roll.chance(20))
             return;
-        for (const auto& [task, run] : std::map(runs_))
-            if (runs_.contains(task))
-                end_run(task, {.what = tools::scheduling::verdict::failed, .died_of_stop = true});
+        for (const auto& [slot, run] : std::map(runs_))
+            if (runs_.contains(slot) && runs_.at(slot).number == run.number)
+                end_run(slot,
+                        {.status = tools::scheduling::run_status::failed, .died_of_stop = true});
     };
-    const bool is_first = !shift_.is_stopped();
+    const bool is_first = !lifecycle_.is_stopped();
     if (is_first)
         signal_commands();
     end_judge_.on_signal(number);
-    shift_.on_signal(number, 128 + number, self_.now());
+    lifecycle_.on_signal(number, 128 + number, self_.now());
     on_stop();
     carry_out();
     if (is_first)
@@ -62,14 +64,14 @@ void worker::on_stop() {
         is_reader_stalled_ = true;
         end_judge_.on_stalled_reader();
     }
-    await_end(options_.shift.drain_time_max.value_or(0s) + end_time_max);
+    await_end(options_.lifecycle.drain_time_max.value_or(0s) + end_time_max);
 }
 
 /// No time passes for it while it is suspended, nor while a command works.
 void worker::await_end(duration time_left) {
     check(time_left > 0s, "a stop always ends");
     self_.after(end_step, [this, time_left] {
-        await_end(runs_.size() > unread_runs_.size() && options_.desk.has_commands
+        await_end(runs_.size() > unread_runs_.size() && options_.has_command
                       ? std::max<duration>(time_left, end_time_max)
                       : time_left - end_step);
     });
@@ -77,7 +79,7 @@ void worker::await_end(duration time_left) {
 
 void worker::fail(int status) {
     end_judge_.on_fault(status);
-    shift_.on_fault(status, self_.now());
+    lifecycle_.on_error(status, self_.now());
     carry_out();
 }
 
@@ -86,23 +88,23 @@ void worker::lose_output() {
         is_reader_stalled_ = true;
         end_judge_.on_fault(128 + SIGPIPE);
         end_judge_.on_final_loss();
-        shift_.on_output_lost(128 + SIGPIPE, self_.now());
+        lifecycle_.on_output_lost(128 + SIGPIPE, self_.now());
         await_end(end_time_max);
         carry_out();
     });
 }
 
-void worker::obey(const shift_event& what) {
-    all_.tell("shift", shift_event_names.at(static_cast<std::size_t>(what.what)));
+void worker::execute(const lifecycle_event& what) {
+    all_.tell("lifecycle", lifecycle_event_names.at(static_cast<std::size_t>(what.kind)));
     end_judge_.see(what);
-    switch (what.what) {
-    case shift_event::kind::ask_if_empty:
+    switch (what.kind) {
+    case lifecycle_event_kind::ask_if_empty:
         return ask_if_empty();
-    case shift_event::kind::time_over:
+    case lifecycle_event_kind::time_over:
         return on_stop();
-    case shift_event::kind::abort_start:
-    case shift_event::kind::die:
-        shift_.on_closing();
+    case lifecycle_event_kind::abort_start:
+    case lifecycle_event_kind::die:
+        lifecycle_.on_closing();
         is_dead_ = true;
         return on_death_();
     default:
@@ -115,35 +117,36 @@ void worker::ask_if_empty() {
     input_.call([&host = host_, is_empty] { *is_empty = !host.has_waiting_tasks(); },
                 [this, is_empty](bool is_answered) {
                     end_judge_.on_answer(is_answered && *is_empty);
-                    shift_.on_answer(is_answered && *is_empty, self_.now());
+                    lifecycle_.on_answer(is_answered && *is_empty, self_.now());
                     carry_out();
                 });
 }
 
-void worker::watch_shift() {
-    if (desk_.is_idle())
-        shift_.on_idle(self_.now());
-    wake_at(shift_.deadline(), shift_armed_for_,
-            [this] { shift_.on_deadline(reader_, self_.now()); });
-    const bool is_read = reader_.pending == 0 || !shift_.awaits_reader();
-    if (!shift_.is(shift::phase::working) || !shift_.is_over() || !is_read)
+void worker::watch_lifecycle() {
+    if (scheduler_.is_idle())
+        lifecycle_.on_idle(self_.now());
+    wake_at(lifecycle_.deadline(), lifecycle_armed_for_,
+            [this] { lifecycle_.on_deadline(reader_, self_.now()); });
+    const bool is_read = reader_.pending == 0 || !lifecycle_.awaits_reader();
+    if (!lifecycle_.is(lifecycle::phase::working) || !lifecycle_.is_over() || !is_read)
         return;
-    shift_.on_closing();
+    lifecycle_.on_closing();
     close(5);
 }
 
 /// It ends in order: its leases are deleted, and the broker has its acknowledgements.
 void worker::close(int steps_left) {
-    if (!desk_.has_removed_leases() && steps_left > 0)
+    if (scheduler_.has_leases() && steps_left > 0)
         return self_.after(1s, [this, steps_left] { close(steps_left - 1); });
-    if (!shift_.is_broker_silent())
+    if (!lifecycle_.is_broker_silent())
         judge_.on_exit();
-    end_judge_.on_exit(shift_.exit_status(), judge_.has_left_work(), judge_.is_breaker_open());
+    end_judge_.on_exit(lifecycle_.exit_status(), judge_.has_left_work(),
+                       judge_.is_any_breaker_open());
     const auto die = [this] {
         if (!std::exchange(is_dead_, true))
             on_death_();
     };
-    input_.call([] {}, [die](bool) { die(); });
+    input_.call([] {}, [this, die](bool) { output_.call([] {}, [die](bool) { die(); }); });
     self_.after(10s, die); // a connection's close_timeout
 }
 

@@ -5,23 +5,23 @@
 
 namespace taskwire::simulation::tasks {
 
-namespace order = tools::scheduling::order;
+namespace action = tools::scheduling::action;
 
-void worker::obey(const order::lease& what) {
-    using step = order::lease::step;
+void worker::execute(const action::lease& what) {
+    using step = action::lease_operation;
     const auto answer = std::make_shared<tools::scheduling::lease_answer>();
     message copy = taken_.at(what.task).what;
     copy.lease = what.queue;
     copy.turn = what.turn;
-    copy.delay = what.delay;
-    copy.lost_runs = what.lost_runs;
+    copy.delay = what.copy.delay;
+    copy.lost_runs = what.copy.lost_runs;
     copy.is_marked = true;
-    if (what.what == step::declare)
+    if (what.operation == step::declare)
         answer->queue = leases_.emplace_back("lease." + std::to_string(all_.roll.next()));
-    const auto time = options_.desk.lease_time;
+    const auto time = options_.scheduling.lease_time;
     output_.call(
         [=, &host = host_, by = output_.session()] {
-            switch (what.what) {
+            switch (what.operation) {
             case step::declare:
                 return host.declare(answer->queue, time);
             case step::publish:
@@ -39,17 +39,18 @@ void worker::obey(const order::lease& what) {
         },
         [=, this](bool is_answered) {
             answer->has_failed = answer->has_failed || !is_answered;
-            desk_.leased(what.lease, *answer, self_.now());
+            scheduler_.on_lease_answer(what.lease, *answer, self_.now());
             carry_out();
         });
 }
 
-void worker::obey(const order::remove& what) {
+void worker::execute(const action::delete_lease& what) {
     output_.call([&host = host_, queue = what.queue] { host.remove(queue); },
                  [this, queue = what.queue](bool is_gone) {
-                     desk_.removed(
-                         queue, is_gone ? tools::scheduling::removal::done : tools::scheduling::removal::failed,
-                         {}, self_.now());
+                     scheduler_.on_lease_deleted(queue,
+                                                 is_gone ? tools::scheduling::removal::done
+                                                         : tools::scheduling::removal::failed,
+                                                 {}, self_.now());
                      carry_out();
                  });
 }

@@ -23,8 +23,9 @@ constexpr std::uint32_t events_max = 200'000;
 std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
                                          bool in_peace, bool must_live, bool may_end,
                                          std::size_t queue_count) {
-    std::vector<tasks::task_plan> plans(roll.between(1, 8));
-    const bool has_long = roll.chance(50);
+    const bool has_backlog = roll.chance(5); // enough for a bulk fetch
+    std::vector<tasks::task_plan> plans(has_backlog ? roll.between(20, 60) : roll.between(1, 8));
+    const bool has_long = roll.chance(50) && ack_deadline < 30min && !has_backlog;
     const bool has_delayed = roll.chance(40);
     // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
     // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
@@ -34,14 +35,15 @@ std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration 
         each.is_deadly = has_deadly && roll.chance(20);
         const bool is_long = has_long && roll.chance(40);
         each.work = roll.between(duration{1ms}, is_long ? 5 * ack_deadline : duration{2s});
-        each.failure_count = roll.chance(50) ? 0 : roll.between(1, 5);
+        each.failure_count = roll.chance(has_backlog ? 95 : 50) ? 0 : roll.between(1, 5);
         each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
         each.asks_for_end = may_end && roll.chance(3);
         each.has_id = must_live || roll.chance(85);
         each.queue = roll.below(queue_count);
         each.fits_batch = roll.chance(90);
         each.published_at =
-            begin + (roll.chance(30) ? 0s : roll.between(duration{0}, duration{5s}));
+            begin +
+            (roll.chance(has_backlog ? 90 : 30) ? 0s : roll.between(duration{0}, duration{5s}));
         each.delay = milliseconds{has_delayed && roll.chance(50) ? roll.between(1, 90'000) : 0};
     }
     return plans;
@@ -59,24 +61,26 @@ std::vector<tasks::task_plan> as_bodies(std::vector<tasks::task_plan> plans) {
 
 /// What a trace must tell of a worker.
 std::string describe(const tasks::worker_options& how) {
-    const auto& desk = how.desk;
-    std::string result = desk.has_commands ? "starts:" : "starts without a command:";
+    const auto& scheduling = how.scheduling;
+    std::string result = how.has_command ? "starts:" : "starts without a command:";
     const auto add = [&result](const char* name, auto value) {
         if (value != decltype(value){})
             result += std::string(" ") + name + "=" + std::to_string(value);
     };
-    add("slots", desk.slot_count);
-    add("prefetch", desk.prefetch_count);
-    add("queues", desk.weights.size());
-    add("strict", desk.is_strict);
-    add("rate_ms", std::chrono::ceil<milliseconds>(desk.rate.interval).count());
-    add("breaker", desk.failure_count_max);
-    add("every_failure", desk.counts_every_failure);
-    add("tasks", desk.task_count_max == UINT64_MAX ? 0 : desk.task_count_max);
-    add("empty", how.shift.ends_when_empty);
-    add("idle_ms", how.shift.idle_time_max.value_or(0ms).count());
-    add("time_ms", how.shift.time_max.value_or(0ms).count());
-    add("drain_ms", how.shift.drain_time_max.value_or(0ms).count());
+    add("slots", scheduling.slot_count);
+    add("batch", scheduling.batch_size);
+    add("batch_wait_ms", scheduling.batch_wait.count());
+    add("calm", how.setting.is_calm);
+    add("queues", scheduling.weights.size());
+    add("strict", scheduling.is_strict);
+    add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
+    add("breaker", scheduling.breaker_threshold);
+    add("every_failure", scheduling.counts_every_failure);
+    add("tasks", scheduling.task_count_max.value_or(0));
+    add("empty", how.lifecycle.ends_when_empty);
+    add("idle_ms", how.lifecycle.idle_time_max.value_or(0ms).count());
+    add("time_ms", how.lifecycle.time_max.value_or(0ms).count());
+    add("drain_ms", how.lifecycle.drain_time_max.value_or(0ms).count());
     return result;
 }
 
@@ -88,22 +92,26 @@ class task_world {
         auto& roll = all_.roll;
         all_.latency_max =
             roll.chance(30) ? duration{0} : roll.between(duration{1ms}, duration{300ms});
-        fault_count_ = roll.chance(25) ? 0 : roll.between(1, 8);
+        fault_count_ = roll.chance(35) ? 0 : roll.between(1, 8);
         has_thief_ = roll.chance(15);
         has_stops_only_ = !has_thief_ && roll.chance(25);
         has_wrong_clocks_ = roll.chance(20);
-        const milliseconds ack_deadline{roll.between(20'000, 60'000)};
-        auto& desk = options_.desk;
-        desk.slot_count = desk.channel_count = roll.chance(50) ? 1 : roll.between(2, 8);
-        desk.lease_time = milliseconds{roll.between(5'000, 40'000)};
-        desk.ack_deadline = ack_deadline;
-        desk.retries.delays.times = {1s, 10s, 60s};
-        desk.retries.delays.times.resize(roll.below(4));
-        desk.failure_count_max = roll.chance(50) ? 0 : roll.between(1, 5);
-        desk.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
+        // An alarm that outlasts the ack deadline costs tasks their runs.
+        has_alarms_ = roll.chance(20);
+        const milliseconds ack_deadline =
+            has_alarms_ ? 30min : milliseconds{roll.between(20'000, 60'000)};
+        auto& scheduling = options_.scheduling;
+        scheduling.slot_count = scheduling.consumer_count =
+            roll.chance(50) ? 1 : roll.between(2, 8);
+        scheduling.lease_time = milliseconds{roll.between(5'000, 40'000)};
+        scheduling.ack_deadline = ack_deadline;
+        scheduling.retries.delays.times = {1s, 10s, 60s};
+        scheduling.retries.delays.times.resize(roll.below(4));
+        scheduling.breaker_threshold = roll.chance(50) ? 0 : roll.between(1, 5);
+        scheduling.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
         if (roll.chance(10))
-            desk.retries.at_end = tools::scheduling::next_step::drop;
-        draw_supply();
+            scheduling.retries.at_end = tools::scheduling::failure_action::drop;
+        draw_scheduling();
         if (!has_thief_ && roll.chance(15))
             leave_out_command();
         options_.counts_deliveries = roll.chance(50);
@@ -111,16 +119,19 @@ class task_world {
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
         const auto plans = draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
                                       has_thief_ || has_stops_only_ || has_wrong_clocks_, may_end(),
-                                      desk.weights.size());
-        book_ =
-            std::make_unique<tasks::task_book>(all_, desk.has_commands ? plans : as_bodies(plans));
+                                      scheduling.weights.size());
+        book_ = std::make_unique<tasks::task_book>(all_,
+                                                   options_.has_command ? plans : as_bodies(plans));
+        options_.setting.is_calm = fault_count_ == 0 && !book_->has_deadly() &&
+                                   (options_.has_command || options_.stumble_percent == 0);
+        options_.setting.is_quick = all_.latency_max < 30ms;
         host_ = std::make_unique<tasks::broker>(
             all_.time, *book_,
-            tasks::broker::settings{options_.counts_deliveries, roll.chance(50),
-                                    options_.is_broker_patient ? 0ms : ack_deadline,
-                                    draw_rung_time_max()});
+            tasks::broker::settings{options_.setting.is_calm, options_.counts_deliveries,
+                                    roll.chance(50), ack_deadline, draw_rung_time_max(),
+                                    draw_traits()});
         std::vector<std::string> rungs;
-        for (const auto each : tools::with_delay_queue_times(desk.retries.delays.times)) {
+        for (const auto each : tools::with_delay_queue_times(scheduling.retries.delays.times)) {
             rungs.push_back(tasks::rung_of(each));
             host_->declare(rungs.back(), each);
         }
@@ -128,58 +139,104 @@ class task_world {
         for (std::size_t number = 0; number < workers_.size(); ++number)
             start(number);
         for (std::uint32_t task = 0; task < book_->size(); ++task)
-            all_.time.after(book_->plan(task).published_at - all_.time.now(),
-                            [this, task] { publish(task); });
+            plan(book_->plan(task).published_at - all_.time.now(), [this, task] { publish(task); });
         draw_faults();
+        draw_troubles();
         draw_questions(rungs);
     }
 
     outcome live() {
         const auto begin = all_.time.now();
         std::uint32_t events = 0;
-        while (all_.time.step()) {
+        while (!is_at_rest() && all_.time.step()) {
             all_.log.add(all_.time.now());
             check(++events < events_max, "nobody spins");
         }
+        const auto& scheduling = options_.scheduling;
+        const bool in_peace = is_peace() && !host_->has_closed_connection();
         check(host_->is_idle(), "all tasks leave their queues");
-        book_->judge(is_peace(), options_.desk.channel_count * options_.desk.prefetch_count == 1,
-                     options_.desk.retries);
+        const bool are_alone = scheduling.prefetch == 1 && !scheduling.has_several_queues();
+        book_->judge(in_peace, are_alone, scheduling.retries);
+        if (scheduling.has_several_queues() && !scheduling.is_strict && scheduling.slot_count == 1)
+            tasks::check_first_turns(scheduling);
         for (const auto& each : workers_)
             each->judge();
-        check(!is_peace() || !host_->has_leases(), "no lease leaves a queue behind");
+        check(!in_peace || !host_->has_leases(), "no lease leaves a queue behind");
         return {all_.log.hash(), events, all_.time.now() - begin};
     }
 
   private:
     bool is_peace() const { return fault_count_ == 0 || has_stops_only_; }
+    /// Workers that poll never run out of events.
+    bool is_at_rest() const {
+        return all_.time.now() > planned_until_ && host_->is_idle() &&
+               std::ranges::all_of(workers_,
+                                   [](const auto& each) { return each && each->is_at_rest(); });
+    }
+    void plan(duration pause, tasks::timeline::action what) {
+        planned_until_ = std::max(planned_until_, all_.time.now() + pause);
+        all_.time.after(pause, std::move(what));
+    }
     /// With a thief only a worker has its task.
     bool may_end() const { return !has_thief_ && fault_count_ > 0; }
 
     /// Several queues, a rate, batches.
-    void draw_supply() {
+    void draw_scheduling() {
         auto& roll = all_.roll;
-        auto& desk = options_.desk;
-        desk.weights.resize(roll.chance(70) ? 1 : roll.between(2, 3));
-        for (auto& each : desk.weights)
+        auto& scheduling = options_.scheduling;
+        scheduling.weights.resize(roll.chance(65) ? 1 : roll.between(2, 3));
+        for (auto& each : scheduling.weights)
             each = static_cast<std::uint32_t>(roll.between(1, 4));
-        desk.channel_count *= desk.weights.size();
-        desk.is_strict = roll.chance(50);
-        if (roll.chance(20))
-            desk.rate = {roll.between(duration{10ms}, duration{5s}),
-                         static_cast<std::int64_t>(roll.between(1, 3))};
-        if (roll.chance(25)) {
-            desk.prefetch_count = roll.between(2, 5);
-            desk.batch_wait = milliseconds{roll.between(0, 3'000)};
+        scheduling.is_strict = roll.chance(50);
+        if (roll.chance(25))
+            scheduling.rate = {roll.between(duration{10ms}, duration{5s}),
+                               static_cast<std::int64_t>(roll.between(1, 3))};
+        if (roll.chance(30)) {
+            scheduling.batch_size = roll.between(2, roll.chance(70) ? 5 : 20);
+            scheduling.batch_wait = milliseconds{roll.between(0, 3'000)};
         }
-        options_.is_undisturbed = fault_count_ == 0 && all_.latency_max < 30ms;
+        scheduling.prefetch = scheduling.slot_count * scheduling.batch_size;
+        if (roll.chance(97)) // the real intervals make a seed ten times as expensive
+            scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
     }
 
-    /// As make_desk_options does.
+    std::vector<tools::scheduling::queue_traits> draw_traits() {
+        std::vector<tools::scheduling::queue_traits> result(options_.scheduling.queue_count());
+        const bool has_traits = all_.roll.chance(25);
+        for (auto& each : result)
+            if (has_traits)
+                each = {all_.roll.chance(25), all_.roll.chance(25), all_.roll.chance(35),
+                        all_.roll.chance(50)};
+        return result;
+    }
+
+    /// What befalls the broker even when no worker crashes, stops or loses a connection.
+    void draw_troubles() {
+        auto& roll = all_.roll;
+        const auto draw_time = [&roll] { return roll.between(duration{0}, duration{20s}); };
+        // A task that is handed back during an alarm can end up in its queue twice.
+        if (has_alarms_ && (options_.setting.is_calm || !is_peace()))
+            plan(draw_time() / 4, [this, time = draw_time()] {
+                all_.tell("the broker", "has an alarm");
+                host_->raise_alarm(time);
+            });
+        if (roll.chance(20))
+            plan(draw_time() / 4,
+                 [this, queue = roll.below(options_.scheduling.queue_count()), time = draw_time()] {
+                     all_.tell("queue " + std::to_string(queue), "loses its leader");
+                     host_->make_unavailable(queue, 3 * time);
+                 });
+    }
+
+    /// As make_scheduler_options does.
     void leave_out_command() {
-        auto& desk = options_.desk;
-        desk.has_commands = false;
-        desk.channel_count = desk.weights.size();
-        desk.slot_count = desk.prefetch_count = desk.needs_rota() ? 1 : desk.slot_count;
+        auto& scheduling = options_.scheduling;
+        options_.has_command = scheduling.isolates_suspects = false;
+        scheduling.long_runs = tools::scheduling::long_run_policy::ignore;
+        scheduling.consumer_count = scheduling.batch_size = 1;
+        if (scheduling.rate.interval.count() > 0)
+            scheduling.slot_count = 1;
+        scheduling.prefetch = scheduling.slot_count;
     }
 
     /// The ends that its options ask for.
@@ -187,37 +244,38 @@ class task_world {
         auto& roll = all_.roll;
         const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
         if (roll.chance(15))
-            own.desk.task_count_max = roll.between(1, 4);
-        own.shift.ends_when_empty = own.desk.awaits_retries = roll.chance(10);
+            own.scheduling.task_count_max = roll.between(1, 4);
+        own.lifecycle.ends_when_empty = own.scheduling.awaits_retries = roll.chance(10);
         if (roll.chance(10))
-            own.shift.idle_time_max = up_to(20'000);
+            own.lifecycle.idle_time_max = up_to(20'000);
         if (roll.chance(10))
-            own.shift.time_max = up_to(100'000);
+            own.lifecycle.time_max = up_to(100'000);
         if (roll.chance(30))
-            own.shift.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
-        own.desk.hurries_copies = !own.shift.drain_time_max;
+            own.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
+        own.scheduling.has_drain_timeout = own.lifecycle.drain_time_max.has_value();
         // No lease keeps a body: one that is unread for too long loses its run, which is no peace.
-        own.reader_may_stall = !is_peace() || own.desk.has_commands ||
-                               own.shift.drain_time_max.value_or(0s) < own.desk.ack_deadline / 2;
+        own.reader_may_stall =
+            !is_peace() || own.has_command || own.lifecycle.drain_time_max.value_or(0s) < 10s;
     }
 
     /// What it lacks, or may not do.
     void draw_wants(tasks::worker_options& own) {
         auto& roll = all_.roll;
-        own.has_command_file = !own.desk.has_commands || roll.chance(97);
-        own.has_rungs = roll.chance(95);
+        own.has_command_file = !own.has_command || roll.chance(97);
+        own.has_retry_queues = roll.chance(95);
         own.may_publish = roll.chance(95);
         own.reconnects = roll.chance(90);
-        own.desk.may_lease = own.may_publish && roll.chance(90);
+        if (own.has_command && (!own.may_publish || roll.chance(10)))
+            own.scheduling.long_runs = tools::scheduling::long_run_policy::warn;
         if (roll.chance(5))
-            own.desk.retries.at_end = tools::scheduling::next_step::stop;
+            own.scheduling.retries.at_end = tools::scheduling::failure_action::stop;
     }
 
     duration draw_clock_error() {
         return !has_wrong_clocks_ || all_.roll.chance(50) ? 0h : all_.roll.chance(50) ? 1h : -1h;
     }
 
-    /// By so much a worker's clock is behind besides, on both sides of what the desk can tell.
+    /// By so much a worker's clock is behind besides, on both sides of what the worker can tell.
     duration draw_clock_lag() {
         return has_wrong_clocks_ && all_.roll.chance(25)
                    ? all_.roll.between(duration{0}, duration{10min})
@@ -250,15 +308,17 @@ class task_world {
     void start(std::size_t number) {
         auto& roll = all_.roll;
         tasks::worker_options own = options_;
+        own.name = "worker " + std::to_string(number);
+        own.scheduling.seed = roll.next();
         own.clock_error = draw_clock_error() - draw_clock_lag();
         own.is_of_format_1 = !has_wrong_clocks_ && roll.chance(30);
-        own.desk.kills_on_loss = !has_thief_ && roll.chance(15);
+        own.scheduling.kills_on_loss = !has_thief_ && roll.chance(15);
         if (may_end())
             draw_ends(own);
         if (may_end() && !is_peace())
             draw_wants(own);
         if (all_.log.printing())
-            all_.tell("worker " + std::to_string(number), describe(own));
+            all_.tell(own.name, describe(own));
         workers_[number] =
             std::make_unique<tasks::worker>(all_, *host_, *book_, own, [this, number] {
                 all_.time.after(0s, [this, number] { kill(number); });
@@ -277,8 +337,8 @@ class task_world {
     void draw_faults() {
         auto& roll = all_.roll;
         for (std::uint64_t each = 0; each < fault_count_; ++each)
-            all_.time.after(roll.between(duration{0}, duration{roll.chance(50) ? 10s : 200s}),
-                            [this] { strike(); });
+            plan(roll.between(duration{0}, duration{roll.chance(50) ? 10s : 200s}),
+                 [this] { strike(); });
     }
 
     /// Somebody asks whether the rungs are empty, to delete them or to end: as `queue_survey` does.
@@ -351,7 +411,7 @@ class task_world {
         switch (roll.below(4)) {
         case 0:
             all_.tell("somebody", "deletes a queue");
-            return host_->replace_queue(roll.below(options_.desk.weights.size()));
+            return host_->replace_queue(roll.below(options_.scheduling.weights.size()));
         case 1:
             all_.tell("worker " + std::to_string(number), "loses its reader");
             return victim.lose_output();
@@ -371,6 +431,8 @@ class task_world {
     std::unique_ptr<tasks::broker> host_;
     std::vector<std::unique_ptr<tasks::worker>> workers_;
     std::uint64_t fault_count_ = 0;
+    time_point planned_until_;
+    bool has_alarms_ = false;
     bool has_thief_ = false;
     bool has_stops_only_ = false;
     bool has_wrong_clocks_ = false;
@@ -384,13 +446,8 @@ outcome run(std::uint64_t seed, bool tracing) {
 }
 
 std::span<const regression> regressions() {
-    static constexpr std::array found{
-        regression{410, "a clock that is behind sent an overdue task through all its rungs"},
-        regression{6545, "a delayed task whose copy was forbidden held up the end"},
-        regression{92849, "a missing rung gave a copy all its time again, after the last signal"},
-        regression{14285, "a task that was too late for a resting channel ran for ever"},
-        regression{286115, "a task that went back without a copy lost its count of runs"},
-        regression{744744, "a stop began a task of a failed batch"}};
+    static constexpr std::array found{regression{
+        1325669680683201, "a batch started while a probe was bringing one of its tasks"}};
     return found;
 }
 

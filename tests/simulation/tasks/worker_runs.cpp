@@ -1,0 +1,118 @@
+// The worker's runners: commands, or bodies that are written to its reader.
+#include <simulation/tasks/worker.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::simulation::tasks {
+
+using namespace std::chrono_literals;
+using tools::scheduling::run_status;
+namespace action = tools::scheduling::action;
+
+void worker::execute(const action::run& what) {
+    active_run& run = runs_[what.slot] = {++last_number_, what.batch};
+    run.tasks.insert(run.tasks.begin(), what.task);
+    if (!options_.has_command_file)
+        return end_run(what.slot, {.status = run_status::stop_worker});
+    if (all_.roll.chance(options_.stumble_percent)) {
+        return end_run(what.slot, {.status = options_.has_command ? run_status::start_again
+                                                                  : run_status::not_now});
+    }
+    end_judge_.on_task();
+    duration work{};
+    for (const task_number each : run.tasks) {
+        const message& task = taken_.at(each).what;
+        book_.on_begun(task.task, task.attempt, what.lost_runs);
+        work = std::max(work, book_.plan(task.task).work);
+    }
+    if (options_.has_command) {
+        return self_.after(
+            work, [this, slot = what.slot, number = run.number] { on_command_end(slot, number); });
+    }
+    ++reader_.pending;
+    unwritten_.emplace_back(what.slot);
+    self_.after(all_.roll.between(duration{0}, duration{all_.roll.chance(80) ? 10ms : 2s}),
+                [this] { on_written(); });
+}
+
+void worker::execute(const action::terminate& what) {
+    const tools::scheduling::run_result killed{.status = run_status::failed, .died_of_stop = true};
+    if (!options_.has_command) { // the reader may still get the body
+        std::ranges::find(unwritten_, what.slot)->reset();
+        return end_run(what.slot, killed);
+    }
+    self_.after(all_.roll.between(duration{0}, duration{500ms}),
+                [=, this, number = runs_.at(what.slot).number = ++last_number_] {
+                    if (const auto found = runs_.find(what.slot);
+                        found != runs_.end() && found->second.number == number)
+                        end_run(what.slot, killed);
+                });
+}
+
+void worker::on_command_end(std::size_t slot, std::uint64_t run) {
+    const auto found = runs_.find(slot);
+    if (found == runs_.end() || found->second.number != run)
+        return;
+    reader_.pending += is_reader_stalled_ ? 1 : 0;
+    const auto& members = found->second.tasks;
+    for (const task_number each : members) {
+        const message& what = taken_.at(each).what;
+        const auto& plan = book_.plan(what.task);
+        if (plan.is_deadly) {
+            for (const std::string& lease : leases_)
+                host_.orphan(lease);
+            return on_death_();
+        }
+        if (what.attempt <= plan.failure_count)
+            return end_run(slot, {.status = run_status::failed, .exit_status = plan.exit_status});
+    }
+    if (is_reader_stalled_) {
+        unread_runs_.insert(slot);
+        return;
+    }
+    const bool asks_for_end = std::ranges::any_of(members, [this](task_number each) {
+        return book_.plan(taken_.at(each).what.task).asks_for_end;
+    });
+    if (!asks_for_end || members.size() == 1) // a stop code leaves open how far a batch has come
+        for (const task_number each : members)
+            book_.on_done(taken_.at(each).what.task);
+    end_run(slot, {.status = asks_for_end ? run_status::done_then_drain : run_status::done});
+}
+
+void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how) {
+    const std::vector<task_number> members = std::move(runs_.extract(slot).mapped().tasks);
+    unread_runs_.erase(slot);
+    end_judge_.on_task();
+    const bool has_run =
+        how.status == run_status::failed || how.status == run_status::done_then_drain;
+    if (how.died_of_stop || (members.size() > 1 && has_run))
+        for (const task_number each : members)
+            book_.on_stopped(taken_.at(each).what.task);
+    judge_.on_run_ended(slot, how);
+    rules_.on_run_ended(slot, how.status == run_status::done);
+    scheduler_.on_runs_ended({&slot, 1}, how, self_.now());
+    carry_out();
+}
+
+/// The reader takes the oldest bodies, one at least.
+void worker::on_written() {
+    if (is_reader_stalled_ || reader_.pending == 0)
+        return;
+    const auto count = all_.roll.between(1, reader_.pending);
+    reader_ = {reader_.taken + count, reader_.pending - count};
+    std::vector<std::size_t> written;
+    for (; unwritten_.size() > reader_.pending; unwritten_.pop_front())
+        if (const auto slot = unwritten_.front())
+            written.push_back(*slot);
+    for (const std::size_t slot : written) {
+        book_.on_done(taken_.at(runs_.extract(slot).mapped().tasks.front()).what.task);
+        judge_.on_run_ended(slot, {});
+        rules_.on_run_ended(slot, true);
+        end_judge_.on_task();
+    }
+    scheduler_.on_runs_ended(written, {}, self_.now());
+    carry_out();
+}
+
+} // namespace taskwire::simulation::tasks

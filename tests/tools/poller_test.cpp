@@ -1,0 +1,215 @@
+#include "scheduler_fixture.hpp"
+
+#include <functional>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// Runs 3,500 tasks from queues that never run empty; a round trip takes 2 ms.
+struct backlog {
+    backlog(scheduler_options options, std::vector<std::chrono::milliseconds> times)
+        : tasks((options.prefetch = options.consumer_count = options.slot_count, options)),
+          work(std::move(times)),
+          started(work.size()) {
+        for (std::size_t queue = 0; queue < work.size(); ++queue)
+            tasks.open_queue(queue, {}, now);
+        tasks.on_connected(true, now);
+        while (count < 3'500) {
+            while (const auto next = tasks.next_action())
+                std::visit([this](const auto& what) { this->execute(what); }, *next);
+            REQUIRE((!events.empty() || tasks.deadline() != never));
+            if (events.empty() || tasks.deadline() < events.begin()->first) {
+                tasks.on_deadline(now = tasks.deadline());
+            } else {
+                const auto next = events.extract(events.begin());
+                now = next.key();
+                next.mapped()();
+            }
+        }
+    }
+
+    void execute(const action::poll& what) {
+        events.emplace(now + 2ms,
+                       [=, this] { tasks.on_polled(what.queue, queue_counts{999}, now); });
+    }
+    void execute(const action::fetch& what) {
+        events.emplace(now + 2ms, [=, this] {
+            for (std::size_t left = what.count; left > 0; --left)
+                queues[tasks.on_delivery({what.queue}, {}, now)] = what.queue;
+            tasks.on_fetched(what, 999, now);
+        });
+    }
+    void execute(const action::run& what) {
+        const std::size_t queue = queues.at(what.task);
+        ++started[queue];
+        ++count;
+        if (queue == 0)
+            gap_max = std::max(gap_max, now - std::exchange(first_at, now));
+        events.emplace(now + work[queue],
+                       [=, this] { tasks.on_runs_ended({&what.slot, 1}, {}, now); });
+    }
+    static void execute(const action::publish&) { FAIL("a task was taken for nothing"); }
+    static void execute(const auto&) {}
+
+    scheduler tasks;
+    std::vector<std::chrono::milliseconds> work;
+    std::vector<double> started;
+    std::multimap<time_point, std::function<void()>> events;
+    std::map<delivery_number, std::size_t> queues;
+    time_point now = {};
+    time_point first_at = {}; // the last start of the first queue
+    time_point::duration gap_max = {};
+    int count = 0;
+};
+
+doctest::Approx about(double value) {
+    return doctest::Approx(value).epsilon(0.03);
+}
+
+} // namespace
+
+TEST_SUITE("weights") {
+    TEST_CASE("share the tasks, whatever the slots and the length of a task") {
+        for (const std::size_t slot_count : {1U, 2U, 7U, 10U}) {
+            for (const auto time : {10ms, 5'000ms}) {
+                const backlog run({.slot_count = slot_count, .weights = {4, 2, 1}},
+                                  {time, time, time});
+                CAPTURE(slot_count);
+                CHECK(run.started[0] == about(2000));
+                CHECK(run.started[2] == about(500));
+            }
+        }
+    }
+
+    TEST_CASE("share time, but short tasks by their number") {
+        CHECK(backlog({.slot_count = 6, .weights = {4, 1}}, {50ms, 40ms}).started[1] == about(700));
+        const backlog run({.slot_count = 3, .weights = {1, 1}}, {100ms, 900ms});
+        CHECK(run.started[1] == about(350));
+    }
+
+    TEST_CASE("lend the last slot of a share to nobody") {
+        CHECK(backlog({.slot_count = 2, .weights = {1, 1}}, {1ms, 1s}).gap_max < 10ms);
+    }
+
+    TEST_CASE("share a rate, and use it up") {
+        const backlog run({.slot_count = 4, .weights = {3, 1}, .rate = {1s}}, {0ms, 110ms});
+        CHECK(run.started[1] == about(875));
+        CHECK(run.now - time_point{} == 3499s + 4ms);
+    }
+}
+
+TEST_SUITE("poller") {
+    TEST_CASE("fetches only for a free slot, after it has heard from the higher queue") {
+        fixture at({.weights = {1, 1}, .is_strict = true});
+        at.tasks.on_polled(1, queue_counts{9}, at.now);
+        CHECK(at.read().has_no<action::fetch>());
+        at.tasks.on_polled(0, queue_counts{0}, at.now);
+        const auto low = at.read().answer_fetch("low", 8);
+        CHECK(at.after(2s).answer_polls({1, 8}).has_no<action::fetch>());
+        CHECK(at.after(1s).end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
+    }
+
+    TEST_CASE("--strict polls again before a free slot goes to a lower queue") {
+        fixture at({.weights = {1, 1}, .is_strict = true});
+        const auto low = at.answer_polls({0, 9}).answer_fetch("low", 8);
+        CHECK(at.end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
+    }
+
+    TEST_CASE("--strict waits for the first delivery of a higher queue that has a consumer") {
+        fixture at({.weights = {1, 1}, .is_strict = true}, {single_active, {}});
+        CHECK(at.answer_polls({0, 9}).has_no<action::fetch>());
+        CHECK(at.after(250ms).answer_polls({0, 9}).one<action::fetch>().queue == 1);
+    }
+
+    TEST_CASE("--strict holds a delivered task back while one of a higher queue is fetched") {
+        scheduler_options options = with_slots(2);
+        options.weights = {1, 1};
+        options.is_strict = true;
+        fixture at(options, {{}, single_active});
+        at.answer_polls({0, 0}).now += poller::count_lifetime;
+        at.deliver("low", 1);
+        CHECK(at.answer_polls({1, 0}).has_no<action::run>());
+        const auto high = at.answer_fetch("high", 0);
+        const auto runs = at.all<action::run>();
+        REQUIRE(runs.size() == 2);
+        CHECK(runs.front().task == high);
+    }
+
+    TEST_CASE("polls idle queues less and less often") {
+        fixture at({.weights = {1, 1}});
+        for (const auto pause : {5ms, 10ms, 20ms, 40ms, 80ms, 160ms, 250ms, 250ms}) {
+            CHECK(at.answer_polls({0, 0}).after(pause - 1ms).has_no<action::poll>());
+            CHECK(at.after(1ms).all<action::poll>().size() == 2);
+        }
+    }
+
+    TEST_CASE("a queue that does not answer holds the others up once, for a second") {
+        fixture at({.weights = {1, 1}, .is_strict = true});
+        at.tasks.on_polled(1, queue_counts{9}, at.now);
+        CHECK(at.after(999ms).has_no<action::fetch>());
+        const auto task = at.after(1ms).answer_polls({0, 9}).answer_fetch("a", 8);
+        CHECK(at.after(1s).end(task).answer_polls({0, 8}).one<action::fetch>().queue == 1);
+    }
+
+    TEST_CASE("a fetch that is not answered gives up its slot after a second") {
+        fixture at({.weights = {1, 1}, .is_strict = true});
+        CHECK(at.answer_polls({9, 9}).one<action::fetch>().queue == 0);
+        CHECK(at.after(1s).answer_polls({9, 9}).one<action::fetch>().queue == 1);
+    }
+
+    TEST_CASE("probes a queue that claims to be empty, unless it has consumers") {
+        fixture at({.weights = {1, 1}});
+        at.answer_polls({0, 0}).after(5s);
+        at.tasks.on_polled(0, queue_counts{.consumers = 1}, at.now);
+        at.tasks.on_polled(1, queue_counts{}, at.now);
+        CHECK(at.read().one<action::fetch>().queue == 1);
+        CHECK(at.one<action::fetch>().is_probe);
+    }
+
+    TEST_CASE("an open breaker stops only its own queue") {
+        fixture at({.weights = {1, 1}, .is_strict = true, .breaker_threshold = 1});
+        const auto task = at.answer_polls({9, 9}).answer_fetch("a", 8);
+        at.end(task, run_status::failed).publish(task);
+        CHECK(at.one<action::fetch>().queue == 1);
+    }
+
+    TEST_CASE("a partial batch waits in the broker, while its slot serves another queue") {
+        auto options = with_slots(1, 10);
+        options.weights = {1, 1};
+        options.is_strict = true;
+        fixture at(options);
+        SUBCASE("that has a full batch") {
+            CHECK(at.answer_polls({3, 10}).one<action::fetch>().queue == 1);
+        }
+        SUBCASE("until its wait is over") {
+            CHECK(at.answer_polls({3, 0}).has_no<action::fetch>());
+            CHECK(at.tasks.expects_tasks());
+            CHECK(at.after(1s).answer_polls({3, 10}).one<action::fetch>().queue == 0);
+        }
+    }
+
+    TEST_CASE("fills a batch in bulk from at most half of the ready tasks") {
+        for (const auto& [ready, count] : {std::pair(1000U, 99U), {100U, 50U}}) {
+            fixture at(with_slots(1, 100));
+            at.deliver("a");
+            CHECK(at.answer_polls({ready}).one<action::fetch>().count == count);
+        }
+    }
+
+    TEST_CASE("uses no temporary consumer on an auto-delete queue that has no other") {
+        auto options = with_slots(1, 100);
+        options.weights = {1, 1};
+        fixture at(options, {{.is_auto_delete = true}, {}});
+        CHECK(at.answer_polls({1000, 0}).one<action::fetch>().count == 1);
+    }
+
+    TEST_CASE("takes nothing more for a slot whose partial batch runs") {
+        fixture at(with_slots(1, 100));
+        at.deliver("a");
+        CHECK(at.answer_polls({0}).after(1s).answer_polls({0}).all<action::run>().size() == 1);
+        CHECK(at.after(1min).actions.empty());
+    }
+}
+
+} // namespace taskwire::tools::scheduling

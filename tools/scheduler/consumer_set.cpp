@@ -1,0 +1,126 @@
+#include <scheduler/consumer_set.hpp>
+
+#include <algorithm>
+#include <span>
+
+namespace taskwire::tools::scheduling {
+
+consumer_set::consumer_set(const scheduler_options& options, action_queue& actions)
+    : actions_(actions) {
+    const std::size_t count = options.has_several_queues() ? 1 : options.consumer_count;
+    for (std::size_t queue = 0; queue < options.queue_count(); ++queue) {
+        queues_.push_back({.first = consumers_.size(), .count = count});
+        consumers_.insert(consumers_.end(), count, {.queue = queue});
+    }
+}
+
+std::optional<std::size_t> consumer_set::on_delivery(std::size_t consumer) {
+    consumer_state& from = consumers_[consumer];
+    return ++from.unsettled > from.prefetch ? std::nullopt : std::optional(from.credit());
+}
+
+void consumer_set::on_settling(std::size_t consumer) {
+    --consumers_[consumer].unsettled;
+    ++consumers_[consumer].settling;
+}
+
+void consumer_set::plan(const capacity& room, std::uint64_t incoming, bool is_connected) {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        plan_queue(queue, room, incoming, is_connected);
+    for (consumer_state& each : consumers_)
+        each.settling = 0;
+}
+
+void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint64_t incoming,
+                              bool is_connected) {
+    const queue_state& of = queues_[queue];
+    const queue_capacity& own = room.queues[queue];
+    // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
+    const std::uint64_t taken = own.held + incoming;
+    const std::uint64_t free_count =
+        saturating_sub(std::min(room.run_limit, own.run_limit), batches_for(taken, own.batch_size));
+    std::uint64_t left =
+        std::min(free_count * own.batch_size, saturating_sub(room.task_limit, taken));
+    // Credit that the broker already has comes first, because it is not safe to withdraw.
+    for (const bool is_full : {false, true}) {
+        for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+            const consumer_state& each = consumers_[number];
+            if (!each.is_listening() || each.is_full() != is_full)
+                continue;
+            const bool is_surplus = left == 0 && (is_full || own.is_halted);
+            const bool is_outdated = is_full && each.prefetch != of.access.consumer_prefetch;
+            if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
+                cancel(number, room);
+            else
+                left = saturating_sub(left, each.credit());
+        }
+    }
+    for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+        consumer_state& each = consumers_[number];
+        const bool is_free = each.phase == consumer_phase::idle && each.unsettled == 0;
+        if (!is_free || !is_connected || !is_usable(number))
+            continue;
+        if (left == 0 && !must_stay(number, room))
+            return;
+        each.phase = consumer_phase::subscribed;
+        each.prefetch = of.access.consumer_prefetch;
+        left = saturating_sub(left, each.prefetch);
+        actions_.push(action::subscribe{number, queue, each.prefetch});
+    }
+}
+
+void consumer_set::cancel(std::size_t consumer, const capacity& room) {
+    consumer_state& each = consumers_[consumer];
+    each.phase = consumer_phase::cancelling;
+    actions_.push(action::cancel{consumer, !each.is_full() && !room.is_draining});
+}
+
+bool consumer_set::is_usable(std::size_t consumer) const {
+    const queue_state& of = queues_[consumers_[consumer].queue];
+    const bool is_lent =
+        is_lending_ && consumer == 0 && (!of.access.keeps_consumer || of.access.consumer_count > 1);
+    return consumer - of.first < of.access.consumer_count && !is_lent;
+}
+
+bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
+    const consumer_state& own = consumers_[consumer];
+    const queue_state& of = queues_[own.queue];
+    if (room.is_draining) {
+        return of.access.is_single_active && own.phase == consumer_phase::subscribed &&
+               room.queues[own.queue].running > 0;
+    }
+    const auto is_other = [&own](const consumer_state& each) {
+        return &each != &own && each.phase == consumer_phase::subscribed;
+    };
+    return of.access.keeps_consumer &&
+           std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
+}
+
+bool consumer_set::is_listening(std::size_t queue) const {
+    const queue_state& of = queues_[queue];
+    return std::ranges::any_of(std::span(consumers_).subspan(of.first, of.count),
+                               &consumer_state::is_listening);
+}
+
+bool consumer_set::is_quiet(const capacity& room) const {
+    for (std::size_t number = 0; number < consumers_.size(); ++number) {
+        const consumer_state& each = consumers_[number];
+        if (each.phase == consumer_phase::cancelling ||
+            (each.is_listening() && !must_stay(number, room)))
+            return false;
+    }
+    return true;
+}
+
+bool consumer_set::may_hand_over() const {
+    return std::ranges::any_of(consumers_, [this](const consumer_state& each) {
+        return queues_[each.queue].access.is_single_active && each.is_listening() && each.is_full();
+    });
+}
+
+bool consumer_set::are_all_idle() const {
+    return std::ranges::all_of(
+        consumers_, [](const consumer_state& each) { return each.phase == consumer_phase::idle; });
+}
+
+} // namespace taskwire::tools::scheduling

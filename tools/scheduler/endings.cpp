@@ -1,0 +1,228 @@
+// The scheduler, from the outcome of a task through the outbox to its acknowledgement.
+#include <scheduler/scheduler.hpp>
+
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// Then a task that is handed back is requeued instead: a worker that exits must not wait long.
+constexpr std::chrono::seconds hand_back_time_max{5};
+
+} // namespace
+
+// --- into the outbox
+
+/// The task is acknowledged once the broker has confirmed all `messages`. Until then it keeps its
+/// slot, so a broker that accepts nothing slows the worker down.
+void scheduler::complete(task& which, task_end end, run_result result,
+                         std::vector<outgoing> messages) {
+    enter(which, state::completing{which.slot().value_or(0), end, std::move(result)});
+    const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
+    const time_point until = is_hurried ? now_ + stop_grace : never;
+    publish(which, std::move(messages), {until, until});
+}
+
+/// As a copy at the end of the queue, because a requeue can count as a failed delivery.
+void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for) {
+    if (which.facts.is_again && !ran_for) // the copy must show that the task may have run
+        ran_for.emplace(0);
+    enter(which, state::returning{});
+    publish(which, {{.to = destination::work_queue, .ran_for = ran_for}},
+            {now_, now_ + hand_back_time_max});
+}
+
+void scheduler::give_up(task& which) {
+    which.is_counted ? finish(which, {task_outcome::handed_back}) : hand_back(which, {});
+}
+
+void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::deadlines until) {
+    const std::optional<delay_note>& note = which.facts.delay.note;
+    for (outgoing& each : messages) {
+        each.lost_runs = which.crashes.count;
+        if (note && each.to != destination::failed_queue)
+            each.delay = note->after(each.retry_queue);
+    }
+    if (const auto result = outbox_.put(which.number, std::move(messages), until))
+        on_outbox_result(*result);
+}
+
+// --- out of the outbox
+
+void scheduler::on_published(std::uint64_t number, publish_result result, time_point now) {
+    now_ = now;
+    for (const outbox::result& each : outbox_.on_published(number, result, now))
+        on_outbox_result(each);
+    update();
+}
+
+void scheduler::on_outbox_result(const outbox::result& result) {
+    task& which = tasks_.at(result.task);
+    if (which.is<state::completing>())
+        on_completed(which, result);
+    else if (which.is<state::postponing>())
+        on_postponed(which, result.is_confirmed);
+    else
+        on_returned(which, result.is_confirmed);
+}
+
+void scheduler::on_completed(task& which, const outbox::result& result) {
+    const auto& completed = std::get<state::completing>(which.state);
+    const std::optional<int> exit_status = completed.result.exit_status;
+    const auto report = [&](task_event&& event) {
+        event.error = completed.result.error;
+        event.exit_status = exit_status;
+        emit(which, std::move(event));
+    };
+    if (!result.is_confirmed) {
+        if (!which.abandoned_as)
+            report({.kind = event_kind::not_kept});
+        return finish(which, {which.abandoned_as.value_or(task_outcome::handed_back)}, exit_status);
+    }
+    const task_end end = result.is_redirected
+                             ? task_end{task_outcome::failed, completed.end.wall_time}
+                             : completed.end;
+    const std::uint64_t next_attempt = which.facts.identity.attempt + 1;
+    if (end.outcome == task_outcome::failed)
+        report({.kind = event_kind::kept});
+    if (end.outcome == task_outcome::retried) {
+        report({.kind = event_kind::retried, .count = next_attempt, .time = end.retry_in});
+        if (options_.awaits_retries)
+            expected_.add(which.facts.id, next_attempt, now_ + end.retry_in);
+    }
+    finish(which, end, exit_status);
+}
+
+void scheduler::on_postponed(task& which, bool is_confirmed) {
+    auto [timers, retry_queue] = std::get<state::postponing>(which.state);
+    if (is_confirmed) {
+        emit(which, {.kind = event_kind::delayed, .time = retry_queue});
+        if (const auto by = std::exchange(which.claim, std::nullopt))
+            settle(*by, false);
+        return remove(which);
+    }
+    timers.postpone_at = now_ + timers.pause.next();
+    enter(which, timers);
+}
+
+void scheduler::on_returned(task& which, bool is_confirmed) {
+    which.crashes.is_local = which.crashes.is_local && !is_confirmed; // the copy has the count
+    if (const auto by = std::exchange(which.claim, std::nullopt)) {
+        ++unproven_return_count_;
+        settle(*by, !is_confirmed, return_ack{});
+    }
+    end_lease(which, is_confirmed ? leases::aim::end : leases::aim::leave);
+    remove(which);
+}
+
+// --- the acknowledgement
+
+/// Ends a task that has had a slot. It is acknowledged, handed back, or left to the broker.
+void scheduler::finish(task& which, task_end end, std::optional<int> exit_status) {
+    leave_slot(which);
+    outbox_.remove(which.number);
+    if (which.claim)
+        end_lease(which, leases::aim::end); // it does not hold the task yet
+    if (which.started_at)
+        count_for_breaker(which.queue(), end);
+    const task_name name = which.name();
+    if (end.outcome == task_outcome::handed_back && which.is_held_by_broker()) {
+        hand_back(which, which.ran_for(now_));
+    } else if (const auto by = which.claim; by && scheduling::is_finished(end.outcome)) {
+        which.claim.reset();
+        const std::uint64_t lost_runs = by->is_overdue ? which.crashes.count + 1 : 0;
+        if (name.id.empty())
+            settle(*by, false);
+        else
+            settle(*by, false, finished_ack{name, by->from, lost_runs});
+        remove(which);
+    } else {
+        end.outcome = finish_unclaimed(which, end.outcome);
+    }
+    emit(name, {.kind = event_kind::over, .end = end, .exit_status = exit_status});
+}
+
+/// Returns what becomes of a task that no delivery settles.
+task_outcome scheduler::finish_unclaimed(task& which, task_outcome outcome) {
+    const bool has_result = scheduling::is_finished(outcome);
+    const task_name name = which.name();
+    if (which.lease != 0) {
+        if (has_result && leases_.has_original(which.lease) && name.identity.is_certain())
+            finished_.add(name.identity, now_);
+        has_result ? end_lease(which, leases::aim::end, name)
+                   : end_lease(which, leases::aim::leave);
+        remove(which);
+        return outcome;
+    }
+    const bool is_queue_deleted = which.is_queue_deleted;
+    remove(which);
+    if (is_queue_deleted) {
+        emit(name, {.kind = event_kind::queue_deleted, .count = has_result ? 1U : 0U});
+        return has_result ? outcome : task_outcome::deleted;
+    }
+    return has_result && remember_finished(name) ? outcome : task_outcome::redelivered;
+}
+
+void scheduler::leave_slot(const task& which) {
+    const std::optional<std::size_t> slot = which.slot();
+    if (slot && slots_.leave(*slot))
+        poller_.on_end(which.queue(), now_ - which.started_at.value_or(now_), now_);
+}
+
+void scheduler::settle(const claim& by, bool requeues, std::optional<awaited_ack> awaited) {
+    if (by.from.consumer)
+        consumers_.on_settling(*by.from.consumer);
+    poller_.on_settling(by.from, now_);
+    settlements_.push_back(
+        {.delivery = by.delivery,
+         .requeues = requeues,
+         .reports_sent = awaited && !std::holds_alternative<return_ack>(*awaited),
+         .reports_received = awaited && !std::holds_alternative<finished_ack>(*awaited)});
+    if (awaited)
+        awaited_acks_.emplace(by.delivery, *std::move(awaited));
+    if (!tasks_.contains(by.delivery)) // a redelivery that has taken the place of a lost one
+        forgotten_.push_back({by.delivery});
+}
+
+/// The task is done, but will be delivered again. Returns true if the worker will recognize it.
+bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
+    const bool is_known = which.identity.is_certain() && !drain_.is_on;
+    if (is_known)
+        finished_.add(which.identity, now_, may_be_settled);
+    emit(which, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
+    return is_known;
+}
+
+void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_settled,
+                            time_point now) {
+    now_ = now;
+    const auto found = awaited_acks_.find(delivery);
+    if (found == awaited_acks_.end()) // on_ack_received came first
+        return;
+    if (const auto* replaced = std::get_if<lease_ack>(&found->second)) {
+        on_original_acknowledged(replaced->lease, is_sent);
+        return update();
+    }
+    finished_ack ack = std::get<finished_ack>(std::move(found->second));
+    awaited_acks_.erase(found);
+    if (is_sent)
+        return unproven_.add(ack.from, std::move(ack.task.identity), now);
+    if (remember_finished(ack.task, may_be_settled))
+        return;
+    emit(ack.task, {.kind = event_kind::ack_lost});
+    if (ack.lost_runs > 0) // nothing else shows that a channel without a consumer has closed
+        overtaken_.add(ack.task.identity, ack.lost_runs);
+}
+
+void scheduler::on_ack_received(delivery_number delivery, bool is_certain, time_point now) {
+    now_ = now;
+    const awaited_ack ack = std::move(awaited_acks_.extract(delivery).mapped());
+    if (const auto* replaced = std::get_if<lease_ack>(&ack))
+        on_original_settled(replaced->lease, is_certain);
+    else
+        --unproven_return_count_;
+    update();
+}
+
+} // namespace taskwire::tools::scheduling

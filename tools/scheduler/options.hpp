@@ -1,0 +1,73 @@
+#pragma once
+
+#include <scheduler/rate_limiter.hpp>
+#include <scheduler/retry_policy.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+/// How often a worker asks about queues from which it fetches; see poller.
+struct poll_intervals {
+    /// While nothing is ready, the pause between polls grows to this.
+    std::chrono::milliseconds idle{250};
+    /// Without room it still polls, to notice a queue that was deleted.
+    std::chrono::milliseconds busy{2'000};
+    /// For a queue that claims to be empty. A probe also keeps the queue from expiring.
+    std::chrono::milliseconds probe{5'000};
+};
+
+/// What to do when a run is about to outlast the broker's consumer timeout.
+enum class long_run_policy { lease, warn, ignore };
+
+struct scheduler_options {
+    std::size_t slot_count = 1; // concurrent runs
+    std::size_t batch_size = 1; // tasks in one run, at most
+    /// Tasks that the worker holds, running or not; at least slot_count × batch_size.
+    std::size_t prefetch = 1;
+    /// A worker with a single queue divides the prefetch among this many consumers.
+    std::size_t consumer_count = 1;
+    std::chrono::milliseconds batch_wait{0}; // for a batch that is not full
+
+    std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
+    bool is_strict = false; // the order of the queues counts, not their weights
+    std::uint64_t seed = 0; // decides which queue has the first turn
+    poll_intervals polling = {};
+    rate_limit rate = {};
+    std::optional<std::uint64_t> task_count_max = {};
+
+    retry_policy retries = {};
+    std::uint64_t breaker_threshold = 20; // consecutive failures; 0 turns the breaker off
+    /// If false, the breaker counts only failures that point at the command; see task_end.
+    bool counts_every_failure = false;
+    /// A run can crash the worker, so a task with one crash left runs alone.
+    bool isolates_suspects = true;
+
+    /// The broker's consumer timeout.
+    std::chrono::milliseconds ack_deadline{std::chrono::minutes{30}};
+    long_run_policy long_runs = long_run_policy::lease;
+    std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
+
+    bool kills_on_loss = false;     // --on-lost kill
+    bool has_drain_timeout = false; // it bounds the outbox after a stop, too
+    bool awaits_retries = false;    // the worker exits when no task is left anywhere
+
+    std::size_t queue_count() const { return weights.size(); }
+    bool has_several_queues() const { return queue_count() > 1; }
+};
+
+/// The properties of a queue that restrict how a worker may read it.
+struct queue_traits {
+    bool is_auto_delete = false; // it is deleted when its last consumer is cancelled
+    bool expires = false;        // it is deleted after some time without a consumer
+    bool has_single_active_consumer = false;
+    bool is_quorum = false;
+
+    friend bool operator==(const queue_traits&, const queue_traits&) = default;
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <scheduler/action_queue.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+enum class publish_result {
+    confirmed,      // and not returned: a queue has the message
+    failed,         // another try may succeed
+    no_retry_queue, // it is missing and cannot be declared, or the message is too large for it
+    forbidden,      // no message will be accepted, so the worker must stop
+};
+
+/// Every task ends by one rule: publish zero or more messages, await their confirms, acknowledge.
+/// The outbox does the first two steps, and publishes a message again if the broker refuses it.
+/// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
+class outbox {
+  public:
+    /// A message in flight should be awaited for longer than new tries begin. If the outbox gives
+    /// up on it and it still arrives, the task exists twice.
+    struct deadlines {
+        time_point retry_until = never;
+        time_point confirm_until = never;
+    };
+    /// The outbox has finished with a task.
+    struct result {
+        delivery_number task = 0;
+        bool is_confirmed = false;  // all of its messages
+        bool is_redirected = false; // to the failed queue, for lack of a retry queue
+    };
+    using results = std::vector<result>;
+
+    explicit outbox(action_queue& actions) : actions_(actions) {}
+
+    /// Returns the result if it is already known: there are no messages, or publishing is
+    /// forbidden. Otherwise on_published() or on_deadline() returns it later.
+    std::optional<result> put(delivery_number task, std::vector<outgoing> messages,
+                              deadlines until);
+    /// Moves a task's deadlines forward. A message that awaits its next try gets it at once.
+    void shorten(delivery_number task, deadlines until);
+    /// No result follows.
+    void remove(delivery_number task);
+
+    results on_published(std::uint64_t number, publish_result outcome, time_point now);
+    results on_deadline(time_point now);
+
+    bool is_in_flight(delivery_number task) const;
+    bool awaits(std::uint64_t number) const { return in_flight_.contains(number); }
+    bool awaits_any() const { return !in_flight_.empty(); }
+    bool is_forbidden() const { return is_forbidden_; }
+
+  private:
+    struct entry {
+        deadlines until;
+        std::vector<outgoing> refused = {};
+        std::size_t in_flight_count = 0;
+        time_point retry_at = never;
+        backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+        bool is_redirected = false;
+
+        time_point gives_up_at() const {
+            return in_flight_count > 0 ? until.confirm_until : until.retry_until;
+        }
+    };
+
+    void send(delivery_number task, entry& to, outgoing message);
+    void set_timer(const entry& of);
+    result conclude(delivery_number task, bool is_confirmed);
+
+    action_queue& actions_;
+    std::map<delivery_number, entry> entries_;
+    std::map<std::uint64_t, action::publish> in_flight_; // by number
+    std::uint64_t last_number_ = 0;
+    bool is_forbidden_ = false;
+};
+
+} // namespace taskwire::tools::scheduling

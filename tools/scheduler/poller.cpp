@@ -1,0 +1,304 @@
+#include <scheduler/poller.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// After a bulk fetch that brought nothing: the queue may have a single active consumer.
+constexpr std::chrono::minutes bulk_pause{1};
+
+} // namespace
+
+poller::poller(const scheduler_options& options, const consumer_set& consumers,
+               action_queue& actions)
+    : intervals_(options.polling),
+      is_strict_(options.is_strict),
+      consumers_(consumers),
+      actions_(actions),
+      selector_(options),
+      sources_(options.queue_count()),
+      slots_(options.queue_count()),
+      running_(options.queue_count()),
+      idle_pause_(idle_pause_min, intervals_.idle) {}
+
+void poller::set_access(std::size_t queue, const queue_access& access, time_point now) {
+    source& of = sources_[queue];
+    of.access = access;
+    of.ready.reset();
+    of.probe_at = access.is_polled && access.consumer_count == 0 ? now + intervals_.probe : never;
+    counts_expire_at_ = idle_poll_at_ = now;
+}
+
+void poller::on_connected(time_point now) {
+    for (source& each : sources_)
+        if (each.access.consumer_count > 0 && sources_.size() > 1)
+            each.delivery_due_at = now + first_delivery_wait;
+}
+
+void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time) {
+    slots_[queue].granted = saturating_sub(slots_[queue].granted, 1);
+    selector_.charge(queue, rate_time);
+}
+
+void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now) {
+    if (is_strict_ && sources_.front().ready == 0U) // the slot must not pass over a newer task
+        counts_expire_at_ = now;
+    if (run_time < queue_selector::run_time_min)
+        selector_.charge(queue, queue_selector::run_time_min - run_time);
+}
+
+// --- answers
+
+void poller::set_ready(source& of, std::uint64_t ready, time_point now) {
+    of.ready = ready;
+    of.ready_since = ready == 0 ? never : std::min(of.ready_since, now);
+}
+
+void poller::on_delivery(const origin& from, time_point now) {
+    source& of = sources_[from.queue];
+    idle_pause_.reset();
+    if (from.consumer) { // more tasks may be right behind it
+        of.delivery_due_at = {};
+        if (of.access.is_polled)
+            counts_expire_at_ = idle_poll_at_ = now;
+        return;
+    }
+    idle_poll_at_ = now + idle_pause_min;
+    of.fetch.tasks_left = saturating_sub(of.fetch.tasks_left, 1);
+    if (of.fetch.is_awaited(now))
+        of.fetch.overdue_at = now + patience;
+}
+
+void poller::on_settling(const origin& from, time_point now) {
+    if (from.consumer && sources_.size() > 1)
+        sources_[from.queue].delivery_due_at = now + delivery_wait;
+}
+
+time_point poller::on_polled(std::size_t queue, const queue_counts& counts, time_point now) {
+    source& of = sources_[queue];
+    const time_point sent_at = std::exchange(of.poll, {}).sent_at;
+    const auto round_trip = now - sent_at;
+    of.is_slow = round_trip > slow_answer;
+    const auto lifetime = 4 * std::min<time_point::duration>(round_trip, slow_answer);
+    counts_expire_at_ =
+        std::max(counts_expire_at_, now + std::max<time_point::duration>(lifetime, count_lifetime));
+    set_ready(of, counts.ready, now);
+    if (!may_lack_leader(counts) && of.probe_at != never)
+        of.probe_at = now + intervals_.probe;
+    return sent_at;
+}
+
+time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uint32_t> ready,
+                              time_point now) {
+    source& of = sources_[asked.queue];
+    const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
+    if (of.probe_at != never)
+        of.probe_at = now + intervals_.probe;
+    if (ready)
+        set_ready(of, *ready, now);
+    else if (answered.tasks_left > 0)
+        set_ready(of, 0, now);
+    else if (!asked.is_probe)
+        set_ready(of, saturating_sub(of.ready.value_or(0), asked.count), now);
+    if (asked.count > 1 && answered.tasks_left == asked.count)
+        of.bulk_allowed_at = now + bulk_pause;
+    return answered.sent_at;
+}
+
+// --- planning
+
+void poller::plan(const capacity& room, time_point now) {
+    account(room, now);
+    std::uint64_t reserved = 0;
+    std::uint64_t task_limit = room.task_limit;
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        const queue_capacity& own = room.queues[queue];
+        source& of = sources_[queue];
+        for (const request* each : {&of.poll, &of.fetch, &of.probe})
+            if (each->is_awaited(now))
+                actions_.wake_at(each->overdue_at);
+        if (consumers_.is_listening(queue))
+            set_ready(of, 0, now);
+        // Tasks that were taken for a slot keep it, unless their breaker has opened since.
+        const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
+        const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
+        slots_[queue] = {.occupied = own.running + runs};
+        of.gap = saturating_sub(runs * own.batch_size, taken);
+        reserved += runs;
+        task_limit = saturating_sub(task_limit, std::min(taken, runs * own.batch_size));
+    }
+    if (room.is_draining)
+        return;
+    std::uint64_t free_count = task_limit == 0 ? 0 : saturating_sub(room.run_limit, reserved);
+    const auto has_gap = [](const source& each) { return each.gap > 0; };
+    const bool may_fill =
+        task_limit > 0 && reserved <= room.run_limit && std::ranges::any_of(sources_, has_gap);
+    if (free_count == 0 && !may_fill) {
+        if (sources_.size() > 1 && actions_.is_due(polled_at_ + intervals_.busy, now)) {
+            poll_all(now);
+            actions_.wake_at(now + intervals_.busy);
+        }
+        return;
+    }
+    const bool has_demand = measure_demand(room, task_limit, now);
+    if (!has_fresh_counts(has_demand, now))
+        return;
+    const std::uint64_t probe_count = send_probes(room, std::min(free_count, task_limit), now);
+    free_count -= probe_count;
+    if (free_count > 0)
+        selector_.select(slots_, free_count);
+    send_fetches(room, task_limit - probe_count, now);
+}
+
+void poller::account(const capacity& room, time_point now) {
+    const std::chrono::duration<double> passed = now - std::exchange(planned_at_, now);
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        const std::uint64_t running = std::exchange(running_[queue], room.queues[queue].running);
+        selector_.charge(queue, passed * static_cast<double>(running));
+    }
+}
+
+bool poller::may_poll(std::size_t queue) const {
+    return sources_[queue].access.is_polled && !consumers_.is_listening(queue);
+}
+
+/// Finds out how many further slots each queue could use. Returns true if a task is to start.
+bool poller::measure_demand(const capacity& room, std::uint64_t task_limit, time_point now) {
+    bool has_demand = false;
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        const queue_capacity& own = room.queues[queue];
+        source& of = sources_[queue];
+        const std::uint64_t run_limit = own.run_limit - (slots_[queue].occupied - own.running);
+        const bool may_fetch =
+            may_poll(queue) && !of.fetch.is_overdue(now) && !of.poll.is_overdue(now);
+        const std::uint64_t ready =
+            may_fetch ? saturating_sub(of.ready.value_or(0), of.fetch.tasks_left) : 0;
+        const std::uint64_t offered = own.needs_turn ? own.held : 0;
+        const std::uint64_t first_batch = of.gap > 0 ? of.gap : own.batch_size;
+
+        // Only full batches count until the oldest task has waited long enough.
+        const time_point ready_due_at = ready > 0 ? of.ready_since + room.batch_wait : never;
+        const bool is_due = actions_.is_due(std::min(own.batch_due_at, ready_due_at), now);
+        std::uint64_t usable = std::min(ready + offered, task_limit);
+        if (!is_due && usable < task_limit)
+            usable = usable < first_batch ? 0 : usable - (usable - first_batch) % own.batch_size;
+
+        const bool awaits_delivery = !actions_.is_due(of.delivery_due_at, now);
+        const std::uint64_t wanted = batches_for(saturating_sub(usable, of.gap), own.batch_size);
+        slots_[queue].wanted =
+            std::min(std::max<std::uint64_t>(wanted, awaits_delivery ? 1 : 0), run_limit);
+        of.takeable = saturating_sub(usable, offered);
+        has_demand |= slots_[queue].wanted > 0 || (of.gap > 0 && (is_due || usable > 0));
+    }
+    return has_demand;
+}
+
+/// If not, it polls when that is due.
+bool poller::has_fresh_counts(bool has_demand, time_point now) {
+    if (awaits_poll(now))
+        return false;
+    if (has_demand ? now >= counts_expire_at_ : now >= idle_poll_at_) {
+        poll_all(now);
+        idle_poll_at_ = now + idle_pause_.next();
+    }
+    for (std::size_t queue = 0; queue < sources_.size() && !has_demand; ++queue)
+        if (may_poll(queue))
+            actions_.wake_at(idle_poll_at_);
+    return !awaits_poll(now);
+}
+
+void poller::poll_all(time_point now) {
+    polled_at_ = now;
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        source& of = sources_[queue];
+        if (may_poll(queue) && !of.poll.is_in_flight() && !of.fetch.is_in_flight()) {
+            send(of.poll, 0, now);
+            actions_.push(action::poll{queue});
+        }
+    }
+}
+
+bool poller::awaits_poll(time_point now) const {
+    return std::ranges::any_of(
+        sources_, [now](const source& each) { return each.poll.is_awaited(now) && !each.is_slow; });
+}
+
+/// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
+std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
+    std::uint64_t count = 0;
+    for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
+        source& of = sources_[queue];
+        const queue_capacity& own = room.queues[queue];
+        const bool has_room = own.run_limit > slots_[queue].occupied - own.running;
+        if (has_room && of.ready == 0U && !of.probe.is_in_flight() && now >= of.probe_at) {
+            send(of.probe, 1, now);
+            actions_.push(action::fetch{.queue = queue, .is_probe = true});
+            ++count;
+        }
+    }
+    return count;
+}
+
+void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_point now) {
+    bool awaits_higher_task = false; // with --strict, tasks of lower queues must not overtake it
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        if (awaits_higher_task) {
+            slots_[queue].granted = 0;
+            continue;
+        }
+        const queue_capacity& own = room.queues[queue];
+        const source& of = sources_[queue];
+        const std::uint64_t space = saturating_sub(of.gap + slots_[queue].granted * own.batch_size,
+                                                   own.needs_turn ? own.held : 0);
+        const std::uint64_t wanted = std::min({space, of.takeable, task_limit});
+        task_limit -= wanted;
+        if (wanted > 0 && !of.fetch.is_in_flight() && !of.poll.is_in_flight())
+            send_fetch(queue, wanted, now);
+        awaits_higher_task = is_strict_ && (wanted > 0 || of.fetch.is_awaited(now));
+    }
+}
+
+/// A temporary consumer must fill its prefetch, or it cannot be cancelled safely. So it leaves half
+/// of the tasks for other workers that have seen the same count.
+void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
+    source& of = sources_[queue];
+    const std::uint64_t bulk = std::min(wanted, of.ready.value_or(0) / 2);
+    const bool is_bulk =
+        bulk >= bulk_size_min && of.access.allows_bulk_fetch && now >= of.bulk_allowed_at;
+    send(of.fetch, is_bulk ? bulk : 1, now);
+    actions_.push(action::fetch{queue, of.fetch.tasks_left});
+}
+
+void poller::send(request& which, std::uint64_t task_count, time_point now) {
+    which = {now, now + patience, task_count};
+    actions_.wake_at(which.overdue_at);
+}
+
+// --- questions
+
+std::uint64_t poller::incoming(std::size_t queue, time_point now) const {
+    const source& of = sources_[queue];
+    return (of.fetch.is_awaited(now) ? of.fetch.tasks_left : 0) +
+           (of.probe.is_awaited(now) ? of.probe.tasks_left : 0);
+}
+
+bool poller::is_filling(std::size_t queue, time_point now) const {
+    const source& of = sources_[queue];
+    return of.fetch.is_awaited(now) || of.poll.is_awaited(now) || of.probe.is_awaited(now) ||
+           (of.access.is_polled && awaits_poll(now));
+}
+
+bool poller::is_fetching(time_point now) const {
+    return std::ranges::any_of(sources_, [now](const source& each) {
+        return each.fetch.is_awaited(now) || each.probe.is_awaited(now);
+    });
+}
+
+bool poller::expects_tasks(std::size_t queue) const {
+    return may_poll(queue) && sources_[queue].ready != 0U;
+}
+
+} // namespace taskwire::tools::scheduling

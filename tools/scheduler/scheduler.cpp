@@ -1,0 +1,280 @@
+#include <scheduler/scheduler.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// The broker notices a lost connection within two heartbeats, and a heartbeat may be a minute.
+constexpr std::chrono::minutes finished_time_max{5};
+
+} // namespace
+
+scheduler::scheduler(const scheduler_options& options)
+    : options_(options),
+      slots_(options.slot_count, options.queue_count()),
+      rate_(options.rate),
+      consumers_(options_, actions_),
+      poller_(options_, consumers_, actions_),
+      outbox_(actions_),
+      leases_(options.lease_time, actions_),
+      queues_(options.queue_count(), {breaker(options.breaker_threshold)}),
+      room_{.batch_wait = options.batch_wait,
+            .queues = std::vector<queue_capacity>(options.queue_count())},
+      unproven_(consumers_.size(), options.queue_count()),
+      finished_(finished_time_max) {}
+
+/// Every input ends here. The order matters: a consumer is cancelled before an acknowledgement
+/// gives it new credit, and a partial batch starts only if the poller cannot add to it.
+void scheduler::update() {
+    dispatch(false);
+    do {
+        measure_room();
+        hand_back_surplus();
+        // A classic queue of RabbitMQ 3.10 crashes if it has a backlog and gets a message right
+        // after its single active consumer is cancelled. So tasks are handed back before that.
+        if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
+            consumers_.plan(room_, poller_.incoming(0, now_), is_connected_);
+            send_settlements();
+        }
+        if (is_connected_)
+            poller_.plan(room_, now_);
+    } while (dispatch(true));
+}
+
+void scheduler::send_settlements() {
+    for (const action::settle& each : settlements_)
+        actions_.push(each);
+    for (const action::forget& each : forgotten_)
+        actions_.push(each);
+    settlements_.clear();
+    forgotten_.clear();
+}
+
+void scheduler::measure_room() {
+    const bool has_suspect = find_suspect() != nullptr;
+    const std::uint64_t size = options_.batch_size;
+    const std::uint64_t run_max = expects_suspects_ ? 1 : options_.prefetch / size;
+    const std::uint64_t free_count =
+        drain_.is_on || has_suspect ? 0 : saturating_sub(run_max, slots_.busy_count());
+    room_.run_limit = std::min(free_count, batches_for(rate_.count_soon(now_), size));
+    if (room_.run_limit < free_count)
+        actions_.wake_at(rate_.grows_at(now_));
+    room_.task_limit = task_limit();
+    room_.is_draining = drain_.is_on;
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        const queue_state& of = queues_[queue];
+        const std::size_t running = slots_.busy_count(queue);
+        room_.queues[queue] = {
+            .running = running,
+            .held = of.waiting.size() + of.delayed_count,
+            .run_limit = of.failures.run_limit(running, now_),
+            .batch_size = batch_size(queue),
+            .batch_due_at = of.waiting.empty() ? never : batch_due_at(tasks_.at(of.waiting[0])),
+            .needs_turn = needs_turn(queue),
+            // A copy that is on its way to the queue could cross the cancel.
+            .is_halted =
+                drain_.is_on || of.failures.is_open() || (has_suspect && !is_handing_back())};
+        if (of.failures.next_at() > now_)
+            actions_.wake_at(of.failures.next_at());
+    }
+}
+
+// --- commands and answers that only change the room
+
+void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_point now) {
+    now_ = now;
+    queues_[queue].access = choose_access(options_, traits);
+    consumers_.set_access(queue, queues_[queue].access);
+    poller_.set_access(queue, queues_[queue].access, now);
+    update();
+}
+
+void scheduler::close_queue(std::size_t queue, time_point now) {
+    now_ = now;
+    queues_[queue].access = {};
+    consumers_.set_access(queue, {});
+    poller_.set_access(queue, {}, now);
+    update();
+}
+
+void scheduler::lend_channel(bool is_lent, time_point now) {
+    now_ = now;
+    consumers_.lend_channel(is_lent);
+    update();
+}
+
+void scheduler::flush_batches(time_point now) {
+    now_ = now;
+    room_.batch_wait = {};
+    update();
+}
+
+void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
+    now_ = now;
+    has_unlimited_timeout_ = has_unlimited_timeout;
+    is_connected_ = true;
+    finished_.on_reconnected(now);
+    poller_.on_connected(now);
+    update();
+}
+
+void scheduler::on_unsubscribed(std::size_t consumer, time_point now) {
+    now_ = now;
+    consumers_.on_unsubscribed(consumer);
+    update();
+}
+
+void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
+                          time_point now) {
+    now_ = now;
+    const time_point asked_at = poller_.on_polled(queue, counts.value_or(queue_counts{}), now);
+    if (counts)
+        unproven_.on_answer(queue, asked_at);
+    update();
+}
+
+void scheduler::on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
+                           time_point now) {
+    now_ = now;
+    const time_point asked_at = poller_.on_fetched(request, ready, now);
+    if (ready && !request.is_probe)
+        unproven_.on_answer(request.queue, asked_at);
+    update();
+}
+
+// --- timers
+
+void scheduler::on_deadline(time_point now) {
+    now_ = now;
+    actions_.clear_deadline();
+    for (const outbox::result& each : outbox_.on_deadline(now))
+        on_outbox_result(each);
+    for (const delivery_number number :
+         find([now](const task& each) { return next_timer(each).at <= now; })) {
+        const auto found = tasks_.find(number); // an earlier timer may have changed the task
+        const timer next = found != tasks_.end() ? next_timer(found->second) : timer{};
+        if (next.at <= now)
+            on_timer(found->second, next.name);
+    }
+    for (const delivery_number each : leases_.tasks())
+        advance_lease(tasks_.at(each));
+    leases_.retry_removals(now);
+    update();
+    for (const auto& [number, each] : tasks_)
+        actions_.wake_at(next_timer(each).at);
+}
+
+void scheduler::on_timer(task& of, timer_name name) {
+    switch (name) {
+    case timer_name::delay:
+        return delay(of, std::get<state::delayed>(of.state));
+    case timer_name::restart:
+        return run(std::get<state::restarting>(of.state).slot, of);
+    case timer_name::signal_grace:
+        return fail(of, std::get<state::signalled>(of.state).result);
+    case timer_name::ack_deadline:
+        if (of.claim)
+            on_ack_deadline(of, *of.claim);
+        return;
+    }
+}
+
+// --- the table of tasks
+
+void scheduler::enter(task& which, task_state next) {
+    leave_state(which);
+    which.state = std::move(next);
+    queue_state& of = queues_[which.queue()];
+    if (which.is<state::waiting>())
+        of.waiting.insert(std::ranges::upper_bound(of.waiting, which.number), which.number);
+    of.delayed_count += which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
+    returning_count_ += which.is<state::returning>() ? 1 : 0;
+    actions_.wake_at(next_timer(which).at);
+}
+
+void scheduler::leave_state(const task& which) {
+    queue_state& of = queues_[which.queue()];
+    if (which.is<state::waiting>())
+        of.waiting.erase(std::ranges::lower_bound(of.waiting, which.number));
+    of.delayed_count -= which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
+    returning_count_ -= which.is<state::returning>() ? 1 : 0;
+}
+
+void scheduler::remove(task& which) {
+    if (which.crashes.is_local && !which.is_active()) // it comes again
+        overtaken_.add(which.facts.identity, which.crashes.count);
+    void_claim(which);
+    leave_state(which);
+    const delivery_number number = which.number;
+    outbox_.remove(number);
+    suspects_.erase(number);
+    tasks_.erase(number);
+    forgotten_.push_back({number});
+}
+
+void scheduler::emit(const task_name& about, task_event&& event) {
+    event.task_id = about.id;
+    event.queue = about.identity.queue;
+    event.attempt = about.identity.attempt;
+    actions_.push(std::move(event));
+}
+
+void scheduler::emit(const task& about, task_event&& event) {
+    emit(about.name(), std::move(event));
+}
+
+// --- state
+
+bool scheduler::is_finished() const {
+    const bool may_receive = !consumers_.are_all_idle() || poller_.is_fetching(now_);
+    return drain_.is_on && tasks_.empty() && unproven_return_count_ == 0 &&
+           (has_connection_ended_ || !may_receive);
+}
+
+bool scheduler::expects_tasks() const {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        if (is_connected_ && poller_.expects_tasks(queue) && !is_paused(queue))
+            return true;
+    return rate_.count_soon(now_) == 0;
+}
+
+bool scheduler::awaits_task(std::size_t queue) const {
+    return !drain_.is_on && slots_.free_count() > 0 && queues_[queue].waiting.empty() &&
+           consumers_.is_listening(queue);
+}
+
+bool scheduler::is_stuck() const {
+    if (is_idle() || oldest_start() != never)
+        return false;
+    std::size_t delayed_count = 0; // they have no slot, but fill the prefetch
+    for (const queue_state& each : queues_)
+        delayed_count += each.delayed_count;
+    return slots_.busy_count() * options_.batch_size + delayed_count >= options_.prefetch ||
+           (slots_.busy_count() > 0 && !suspects_.empty());
+}
+
+bool scheduler::is_any_paused() const {
+    return std::ranges::any_of(queues_,
+                               [](const queue_state& each) { return each.failures.is_open(); });
+}
+
+time_point scheduler::oldest_start() const {
+    time_point result = never;
+    for (const auto& [number, each] : tasks_)
+        if (each.is<state::running>())
+            result = std::min(result, each.started_at.value_or(never));
+    return result;
+}
+
+std::vector<std::string> scheduler::running_ids() const {
+    std::vector<std::string> result;
+    for (const auto& [number, each] : tasks_)
+        if (each.slot())
+            result.push_back(each.facts.id);
+    return result;
+}
+
+} // namespace taskwire::tools::scheduling

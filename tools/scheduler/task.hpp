@@ -1,0 +1,141 @@
+#pragma once
+
+#include <scheduler/run_result.hpp>
+#include <scheduler/task_event.hpp>
+#include <scheduler/task_facts.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <variant>
+
+namespace taskwire::tools::scheduling {
+
+/// The states of a task in a worker.
+///
+///     delayed ──▶ waiting ──▶ running ──▶ completing ──▶ acknowledged
+///      │   ▲         ▲ failed  │ │   ▲
+///      ▼   │         └─ batch ─┘ ▼   │          any state ──▶ returning ──▶ acknowledged
+///     postponing           signalled, restarting
+///
+/// In postponing, completing and returning, the task's messages are in the outbox.
+namespace state {
+
+/// It is not due yet. A copy goes to a retry queue at `postpone_at`.
+struct delayed {
+    time_point due_at = {};
+    time_point postpone_at = never;
+    backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+};
+/// That copy is on its way.
+struct postponing {
+    delayed before;
+    std::chrono::milliseconds retry_queue{0};
+};
+/// For a slot, or for its batch to fill.
+struct waiting {
+    time_point since = {};
+};
+struct running {
+    std::size_t slot = 0;
+};
+/// The run could not start for lack of a resource.
+struct restarting {
+    std::size_t slot = 0;
+    time_point at = {};
+};
+/// A stop signal has ended the run. Unless the worker receives one, too, the task fails `at`.
+struct signalled {
+    std::size_t slot = 0;
+    time_point at = {};
+    run_result result = {};
+};
+/// The attempt has a result.
+struct completing {
+    std::size_t slot = 0;
+    task_end end = {};
+    run_result result = {};
+};
+/// It is being handed back to its queue.
+struct returning {};
+
+} // namespace state
+
+using task_state =
+    std::variant<state::delayed, state::postponing, state::waiting, state::running,
+                 state::restarting, state::signalled, state::completing, state::returning>;
+
+/// The right to acknowledge a task. It ends with the delivery's channel, and a redelivery of the
+/// same task can take its place.
+struct claim {
+    delivery_number delivery = 0;
+    origin from = {};
+    time_point renew_at = never; // shortly before the broker takes the task back
+    bool is_overdue = false;     // that time has passed, and there is no lease
+    bool is_extendable = false;  // see task_facts::extends_timeout
+};
+
+/// How many runs of a task were interrupted.
+struct crash_count {
+    std::uint64_t count = 0;
+    bool must_be_noted = false; // in a copy of the task, which runs instead
+    bool is_local = false;      // only this worker knows the count; see overtaken_tasks
+};
+
+/// A task from its delivery until it is settled.
+struct task {
+    delivery_number number = 0;
+    task_facts facts = {};
+    task_state state = {};
+    /// The broker holds the task for this worker through its claim or its lease. With neither, the
+    /// broker delivers it again.
+    std::optional<scheduling::claim> claim = {};
+    std::uint64_t lease = 0; // 0: none
+    crash_count crashes = {};
+    bool is_counted = false; // towards --max-tasks: it has had a slot
+    bool is_queue_deleted = false;
+    std::optional<time_point> started_at = {};
+    std::optional<task_outcome> abandoned_as = {}; // its outcome, whatever the run reports
+
+    std::size_t queue() const { return facts.identity.queue; }
+    task_name name() const { return {facts.identity, facts.id}; }
+    template <class State>
+    bool is() const {
+        return std::holds_alternative<State>(state);
+    }
+    std::optional<std::size_t> slot() const {
+        const auto slot_of = [](const auto& each) -> std::optional<std::size_t> {
+            if constexpr (requires { each.slot; })
+                return each.slot;
+            else
+                return std::nullopt;
+        };
+        return std::visit(slot_of, state);
+    }
+    /// It has started, so it stays in this worker even if its claim is lost.
+    bool is_active() const { return is_counted && !is<state::returning>(); }
+    bool is_held_by_broker() const { return claim || lease != 0; }
+    std::optional<std::chrono::milliseconds> ran_for(time_point now) const {
+        if (!started_at)
+            return std::nullopt;
+        return std::chrono::ceil<std::chrono::milliseconds>(now - *started_at);
+    }
+};
+
+enum class timer_name {
+    delay,        // a delayed task is due, or its copy is tried again
+    restart,      // see state::restarting
+    signal_grace, // see state::signalled
+    ack_deadline, // see claim::renew_at
+};
+
+struct timer {
+    timer_name name = timer_name::ack_deadline;
+    time_point at = never;
+};
+
+/// The timer of a task that expires first. The outbox and the leases have their own.
+timer next_timer(const task& of);
+
+} // namespace taskwire::tools::scheduling

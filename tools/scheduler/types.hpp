@@ -1,0 +1,38 @@
+#pragma once
+
+#include <taskwire/proto/growing_pause.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <optional>
+
+namespace taskwire::tools::scheduling {
+
+using time_point = std::chrono::steady_clock::time_point;
+inline constexpr time_point never = time_point::max();
+
+using backoff = proto::growing_pause;
+
+/// A count without a limit. It can be multiplied by a batch size without overflow.
+inline constexpr std::uint64_t unlimited = std::numeric_limits<std::uint32_t>::max();
+
+/// Identifies a delivery, and the task that it brought. Numbers grow and are never reused.
+using delivery_number = std::uint64_t;
+
+/// How a delivery reached the worker.
+struct origin {
+    std::size_t queue = 0;
+    std::optional<std::size_t> consumer = {}; // empty if the task was fetched
+    std::uint64_t fetch_channel = 0;          // tells the channels of fetched tasks apart
+
+    friend bool operator==(const origin&, const origin&) = default;
+};
+
+/// a - b, but not below zero.
+constexpr std::uint64_t saturating_sub(std::uint64_t a, std::uint64_t b) {
+    return a > b ? a - b : 0;
+}
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,215 @@
+#include <worker/command_run.hpp>
+
+#include <broker/file_name.hpp>
+#include <process/descendants.hpp>
+#include <process/environment.hpp>
+#include <worker/metadata.hpp>
+#include <worker/substitution.hpp>
+#include <worker/task.hpp>
+#include <worker/task_environment.hpp>
+#include <worker/verdict.hpp>
+
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+task_info command_run::info_of(const held_delivery& task, const run_request& request) const {
+    const worker_options& options = context_.options;
+    task_place place{.queue = options.queues[task.from.queue].name,
+                     .slot = request.slot + 1,
+                     .max_attempts = options.retries.attempt_limit()};
+    if (options.timeout.count() > 0)
+        place.timeout = options.timeout;
+    task_info result = describe_task(*task.message, place, task.id);
+    result.redelivered = request.is_again;
+    return result;
+}
+
+/// Returns the input of a batch, and adds the metadata of all but its first task.
+std::string command_run::join_batch(const run_request& request, std::string& metadata) const {
+    const char terminator = context_.options.terminator();
+    std::string input;
+    for (const held_delivery* each : request.tasks) {
+        input += each->message->body();
+        if (!each->message->body().ends_with(terminator))
+            input += terminator;
+    }
+    for (const held_delivery* each : request.tasks.subspan(1)) {
+        const task_info info = info_of(*each, request);
+        metadata += metadata_json(info);
+        emit(scheduling::event_kind::begun, info);
+    }
+    return input;
+}
+
+std::vector<std::string> command_run::variables_for(std::string_view metadata) {
+    std::vector<std::string> variables = task_environment(info_, [this](std::string_view text) {
+        context_.log.warning_once("header variables", text);
+    });
+    if (const system_failure why =
+            add_metadata_variables(metadata, context_.options.batch_size.has_value(),
+                                   context_.family->file_prefix(), metadata_file_, variables)) {
+        context_.log.warning_once(fmt::format(
+            "cannot write $TASK_METADATA_FILE: {}: {}; set $TMPDIR, or read descriptor 3", why.call,
+            std::generic_category().message(why.error)));
+    }
+    return variables;
+}
+
+void command_run::start(const run_request& request) {
+    const held_delivery& first = *request.tasks.front();
+    const delivery& task = *first.message;
+    if (const std::error_code fault = task.headers_fault()) {
+        return on_end_({.status = scheduling::run_status::failed,
+                        .error = "unfit to be read: in its headers " + fault.message(),
+                        .may_succeed = false});
+    }
+    const worker_options& options = context_.options;
+    queue_ = first.from.queue;
+    info_ = info_of(first, request);
+    emit(scheduling::event_kind::begun, info_);
+    std::string metadata = metadata_json(info_);
+    const std::string batch = options.batch_size ? join_batch(request, metadata) : "";
+    child_spec spec;
+    const bool lacks_newline = options.final_newline && !task.body().ends_with('\n');
+    spec.body = options.batch_size ? batch : task.body();
+    spec.body_end = lacks_newline && !options.batch_size ? "\n" : "";
+    if (wants_file(options.command, options.body_placeholder)) {
+        if (const system_failure why =
+                file_.write(context_.family->file_prefix(), spec.body, spec.body_end)) {
+            return on_end_(to_run_result({.how = ending::could_not_start,
+                                          .error = why.error,
+                                          .failed_call = std::string(why.call)},
+                                         options.stop_codes));
+        }
+    }
+    const std::string id = file_name_of(info_.id);
+    const placeholder_values values{task.body(), file_.path(), id, info_.attempt, info_.slot};
+    if (const std::string fault =
+            substitute(options.command, options.body_placeholder, values, spec.argv);
+        !fault.empty()) {
+        return on_end_({.status = scheduling::run_status::failed,
+                        .error = "unfit as an argument: " + fault,
+                        .exit_status = status_not_executable,
+                        .may_succeed = false});
+    }
+    std::vector<std::string> variables = variables_for(metadata);
+    if (options.batch_size)
+        variables.push_back("TASK_BATCH_SIZE=" + std::to_string(request.tasks.size()));
+    if (options.passed_url)
+        variables.push_back("AMQP_URL=" + *options.passed_url);
+    spec.environment = child_environment(environ, variables);
+    spec.metadata = metadata;
+    spec.timeout = options.timeout;
+    spec.kill_after = options.kill_after;
+    open_output(spec);
+    spec.notice = [this](child_notice notice) {
+        emit(scheduling::event_kind::noticed, info_, describe(notice, child_.pid()));
+    };
+    spec.family = context_.family;
+    context_.watchdog.on_command_start();
+    child_ = child::start(context_.executor, std::move(spec),
+                          [this](const child_result& result) { on_child_end(result); });
+}
+
+void command_run::terminate() {
+    is_terminated_ = true;
+    if (logged_)
+        logged_->stop_waiting();
+    if (child_.running())
+        child_.terminate();
+    else // only its output is unread
+        on_end_({});
+}
+
+void command_run::on_child_end(const child_result& result) {
+    context_.watchdog.on_command_end();
+    if (result.output_abandoned) {
+        context_.log.warning_once("a process that a command has left behind keeps its stdout or "
+                                  "stderr open; redirect them, or each such task takes longer");
+    }
+    const scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
+    child_ = {}; // it owns the result
+    if (!logged_)
+        return finish(how);
+    logged_->end();
+    logged_->when_logged([self = weak_from_this(), how] {
+        if (const auto run = self.lock())
+            run->finish(how);
+    });
+}
+
+void command_run::finish(const scheduling::run_result& how) {
+    // A stdout that fails terminates the run, also in end().
+    const auto report = [weak = weak_from_this(), how] {
+        if (const auto self = weak.lock())
+            self->on_end_(how);
+    };
+    // A terminated command can still exit with 0, but its task is not acknowledged, and its output
+    // may never be written.
+    const bool awaits_output =
+        !is_terminated_ && (how.status == scheduling::run_status::done ||
+                            how.status == scheduling::run_status::done_then_drain);
+    const auto printed = printed_;
+    printed->end();
+    if (awaits_output)
+        return printed->when_written(report);
+    report();
+}
+
+void command_run::emit(scheduling::event_kind kind, const task_info& about,
+                       std::string text) const {
+    context_.on_event({.kind = kind,
+                       .task_id = about.id,
+                       .error = std::move(text),
+                       .queue = queue_,
+                       .attempt = about.attempt});
+}
+
+// --- what the command prints
+
+void command_run::open_output(child_spec& spec) {
+    const worker_options& options = context_.options;
+    const std::size_t held_max = options.group_size_max;
+    const auto read_on = [weak = weak_from_this()] {
+        if (const auto self = weak.lock())
+            self->child_.read_on();
+    };
+    printed_ = streams_.merged.open(
+        read_on, shape_for(streams_.out_screen, held_max),
+        shape_for(streams_.err_screen, std::min(held_max, redrawn_line::backlog_max / 4)));
+    if (options.logs_json && options.printing != output_mode::discard) {
+        const auto log_line = [this](std::string line) {
+            emit(scheduling::event_kind::printed, info_, std::move(line));
+        };
+        logged_ = std::make_shared<stderr_log>(context_.executor, context_.log.line().buffer(),
+                                               log_line, read_on);
+    }
+    spec.sink = [this](output_stream which, std::string_view bytes) {
+        if (logged_ && which == output_stream::standard_error)
+            return logged_->take(bytes);
+        printed_->take(which, bytes);
+    };
+    spec.may_read = [this](output_stream which) {
+        const bool is_logged = logged_ && which == output_stream::standard_error;
+        return is_logged ? !logged_->is_waiting() : printed_->may_take(which);
+    };
+}
+
+output_shape command_run::shape_for(const terminal& screen, std::size_t held_max) const {
+    const output_mode mode = context_.options.printing;
+    const bool is_crowded = screen.is_tty && context_.options.jobs > 1;
+    const auto tag = [&] { return tag_of(info_.id, info_.slot - 1, screen.color); };
+    if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))
+        return output_shape(output_mode::tag, tag());
+    return output_shape(mode, is_crowded ? tag() : "", held_max);
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,250 @@
+#include <worker/driver.hpp>
+
+#include <broker/broker_version.hpp>
+#include <broker/queues.hpp>
+#include <io/escalate.hpp>
+#include <worker/task.hpp>
+
+#include <asio/co_spawn.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+using scheduling::scheduler;
+
+/// Older versions ignore x-consumer-timeout.
+constexpr broker_version honours_consumer_timeout{4, 3, 0};
+constexpr std::chrono::milliseconds longest_task = std::chrono::hours{24 * 365};
+constexpr std::chrono::seconds leases_end_time_max{5};
+
+/// RabbitMQ closes a connection that reads nothing for 30 s.
+constexpr std::chrono::seconds space_wait_max{10};
+/// What a connection may read ahead meanwhile.
+constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20U;
+
+/// Until a consumer whose channel is lent has stopped, or has started again.
+constexpr std::chrono::seconds lending_time_max{5};
+/// The broker counts a channel for a moment longer than it is open.
+constexpr std::chrono::milliseconds channel_count_lag{200};
+
+bool extends_timeout(const scheduling::scheduler_options& options) {
+    return options.long_runs != scheduling::long_run_policy::ignore;
+}
+
+runner_context with_handler(runner_context context, decltype(runner_context::on_ended) on_ended) {
+    context.on_ended = std::move(on_ended);
+    return context;
+}
+
+} // namespace
+
+driver::driver(scheduler& tasks, runner_context context, fetcher::connections over,
+               uuid_source& ids, work_queues& queues, handlers report)
+    : strand_(context.executor),
+      scheduler_(tasks),
+      options_(context.options),
+      log_(context.log),
+      over_(over),
+      ids_(ids),
+      queues_(queues),
+      report_(std::move(report)),
+      on_event_(context.on_event),
+      runner_(make_runner(with_handler(std::move(context),
+                                       [this](auto slots, const auto& result) {
+                                           call(&scheduler::on_runs_ended, slots, result);
+                                       }))),
+      traits_(std::visit([](const auto& each) { return each.traits; }, runner_)),
+      acks_(held_, {.on_sent =
+                        [this](auto number, settle_result result) {
+                            call(&scheduler::on_ack_sent, number, result == settle_result::sent,
+                                 result != settle_result::stale);
+                        },
+                    .on_received =
+                        [this](auto number, bool is_certain) {
+                            call(&scheduler::on_ack_received, number, is_certain);
+                        }}),
+      sink_(make_sink()),
+      alarm_(strand_) {
+    for (std::size_t queue = 0; queue < queues.size(); ++queue) {
+        if (extends_timeout(tasks.options()))
+            queues[queue].consumer_arguments.append("x-consumer-timeout",
+                                                    std::int64_t{longest_task.count()});
+        fetchers_.emplace_back(over, queues[queue], queue, sink_, held_, acks_,
+                               std::bind_front(report_.on_fetch_failed, queue));
+    }
+}
+
+delivery_sink driver::make_sink() {
+    delivery_sink result{
+        .put = std::bind_front(&driver::on_delivery, this),
+        .is_full =
+            [this] { return traits_.buffer_limit && held_.bytes() >= *traits_.buffer_limit; },
+        .await_space =
+            [this] { return await_change([this] { return !sink_.is_full(); }, space_wait_max); }};
+    if (traits_.buffer_limit) {
+        result.options.on_overflow = on_overflow::stop_reading;
+        result.options.delivery_bytes_max = read_ahead_bytes_max;
+    }
+    return result;
+}
+
+queue_consumer& driver::consumer_for(const scheduling::action::subscribe& request) {
+    const scheduling::origin from{request.queue, request.consumer};
+    if (const auto found = consumers_.find(request.consumer); found != consumers_.end())
+        return found->second;
+    const queue_consumer::handlers report{
+        .on_taken_back = std::bind_front(&driver::on_taken_back, this, from),
+        .on_unavailable = std::bind_front(report_.on_unavailable, request.queue),
+        .on_open =
+            [this, queue = request.queue] {
+                report_.on_available(queue);
+                execute_actions(); // wakes lend_channel
+            },
+        .on_failed = std::bind_front(&driver::on_consumer_failed, this, from),
+        .on_unsubscribed =
+            [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); }};
+    return consumers_
+        .try_emplace(request.consumer, strand_, over_.tasks, queues_[request.queue], from, sink_,
+                     options_.when_cancelled, report)
+        .first->second;
+}
+
+// --- start and end
+
+asio::awaitable<void> driver::open_consumers() {
+    co_await on_connected();
+    for (auto& [number, each] : consumers_)
+        co_await each.open();
+}
+
+void driver::start() {
+    is_started_ = true;
+    for (auto& [number, each] : consumers_)
+        asio::co_spawn(strand_, each.run(), escalate);
+    asio::co_spawn(strand_, on_connected(), escalate);
+}
+
+void driver::on_reconnected() {
+    if (is_started_)
+        asio::co_spawn(strand_, on_connected(), escalate);
+}
+
+/// The nodes of a cluster that is being upgraded differ, so each connection is asked its version.
+asio::awaitable<void> driver::on_connected() {
+    try {
+        const table server = co_await over_.tasks.server_properties();
+        call(&scheduler::on_connected, version_of(server) >= honours_consumer_timeout);
+    } catch (const error&) {
+        co_return; // the connection is lost again
+    }
+}
+
+void driver::kill() {
+    std::visit([](auto& each) { each.kill(); }, runner_);
+}
+
+asio::awaitable<void> driver::close() {
+    for (auto& [number, each] : consumers_)
+        co_await each.close();
+    for (fetcher& each : fetchers_)
+        co_await each.close();
+}
+
+asio::awaitable<void> driver::end_leases() {
+    co_await await_change([this] { return !scheduler_.has_leases(); }, leases_end_time_max);
+}
+
+// --- consumers
+
+std::vector<const queue_consumer*> driver::consumers(std::size_t queue) const {
+    std::vector<const queue_consumer*> result;
+    for (const auto& [number, each] : consumers_)
+        if (each.queue() == queue && (each.is_wanted() || each.is_running()))
+            result.push_back(&each);
+    return result;
+}
+
+std::size_t driver::consumer_count(std::size_t queue) const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(consumers(queue), &queue_consumer::is_open));
+}
+
+asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()> use) {
+    if (!consumers_.contains(0))
+        co_return;
+    queue_consumer& lender = consumers_.at(0);
+    call(&scheduler::lend_channel, true);
+    co_await await_change([&] { return !lender.is_running() || lender.is_wanted(); },
+                          lending_time_max);
+    if (!lender.is_running() && scheduler_.is_idle() && !scheduler_.is_draining()) {
+        co_await await_change({}, channel_count_lag);
+        co_await use();
+        co_await over_.control.rest();
+        co_await await_change({}, channel_count_lag);
+    }
+    call(&scheduler::lend_channel, false);
+    co_await await_change([&] { return lender.is_open() || !lender.is_wanted(); },
+                          lending_time_max);
+}
+
+/// Waits until the condition holds after some actions, but not for longer than `at_most`. Without
+/// a condition it waits that long.
+asio::awaitable<void> driver::await_change(std::function<bool()> condition,
+                                           std::chrono::milliseconds at_most) {
+    const auto end = clock::now() + at_most;
+    const auto changed = std::make_shared<wake_up>(strand_);
+    while (clock::now() < end && !(condition && condition())) {
+        waiters_.push_back(changed);
+        co_await changed->wait_until(end);
+    }
+}
+
+// --- what happens
+
+void driver::on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next) {
+    work_queue& queue = queues_[from.queue];
+    ++queue.delivery_count;
+    auto message = std::make_shared<const delivery>(std::move(next));
+    const bool needs_id = traits_.identifies_tasks && !message_id_of(message->properties());
+    scheduling::task_facts facts =
+        facts_of(*message, needs_id ? ids_.next() : "", queue.name, traits_.identifies_tasks);
+    facts.fits_batch =
+        scheduler_.options().batch_size > 1 &&
+        std::visit([&](const auto& each) { return each.fits_batch(*message); }, runner_);
+    facts.extends_timeout =
+        extends_timeout(scheduler_.options()) && std::holds_alternative<consumer>(source);
+    std::string id = facts.id;
+    const auto number = scheduler_.on_delivery(from, std::move(facts), clock::now());
+    held_.add({number, from, std::move(source), std::move(message), std::move(id)});
+    execute_actions();
+}
+
+void driver::on_taken_back(const scheduling::origin& from, const error& reason) {
+    const std::string id =
+        scheduler_.on_channel_lost(from, scheduling::channel_loss::timed_out, clock::now());
+    report_.on_taken_back(from.queue, reason, id);
+    execute_actions();
+}
+
+void driver::on_consumer_failed(const scheduling::origin& from, const error& reason) {
+    report_.on_consumer_failed(from.queue, reason);
+    if (reason.code() != errc::consumer_cancelled) // that leaves the channel open
+        scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
+    execute_actions();
+}
+
+void driver::check_fetch_channels() {
+    for (auto& [from, reason] : held_.take_closed_channels()) {
+        const auto shared = std::make_shared<const close_reason>(std::move(reason));
+        if (proto::interruption_of(*shared) == proto::interruption::late)
+            on_taken_back(from, error(failure{shared->code, shared}));
+        else
+            scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
+    }
+}
+
+} // namespace taskwire::tools::worker

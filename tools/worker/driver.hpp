@@ -1,0 +1,139 @@
+#pragma once
+
+#include <broker/carrier.hpp>
+#include <io/alarm_clock.hpp>
+#include <io/wake_up.hpp>
+#include <scheduler/scheduler.hpp>
+#include <task_format/message_id.hpp>
+#include <worker/ack_sender.hpp>
+#include <worker/fetcher.hpp>
+#include <worker/queue_consumer.hpp>
+#include <worker/runners.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Connects the scheduler to the world: it reports what happens on the channels and in the runner,
+/// and executes the scheduler's actions. It decides nothing about tasks.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class driver {
+  public:
+    /// The first argument is the number of a queue.
+    struct handlers {
+        /// The scheduler is idle, and its state may have changed.
+        std::function<void()> on_idle;
+        /// The broker has taken tasks back; `task_id` is "" if none was running.
+        std::function<void(std::size_t, const error&, const std::string& task_id)> on_taken_back;
+        /// A consumer keeps trying meanwhile, and reports each try.
+        std::function<void(std::size_t, const error&)> on_unavailable;
+        std::function<void(std::size_t)> on_available;
+        std::function<void(std::size_t, const error&)> on_consumer_failed;
+        std::function<void(std::size_t, const error&)> on_fetch_failed;
+    };
+
+    /// `over.tasks` need not be open yet.
+    driver(scheduling::scheduler& tasks, runner_context context, fetcher::connections over,
+           uuid_source& ids, work_queues& queues, handlers report);
+    driver(const driver&) = delete;
+    driver& operator=(const driver&) = delete;
+    ~driver() = default;
+
+    /// Registers the consumers that the scheduler wants at first, without taking deliveries yet.
+    /// Safe to repeat. *Errors*: throws taskwire::error.
+    asio::awaitable<void> open_consumers();
+    /// Until now it has only noted the scheduler's wishes.
+    void start();
+
+    const scheduling::scheduler& tasks() const { return scheduler_; }
+    void execute_actions();
+    /// Calls a function of the scheduler with the present time, and executes the actions.
+    template <class... Parameters, class... Arguments>
+    void call(void (scheduling::scheduler::*input)(Parameters...), Arguments&&... arguments) {
+        (scheduler_.*input)(std::forward<Arguments>(arguments)..., clock::now());
+        execute_actions();
+    }
+    std::size_t give_up_retries() { return scheduler_.give_up_retries(clock::now()); }
+    void on_reconnected();
+    /// Kills the running commands at once, and reports nothing.
+    void kill();
+    /// Runs `use` while a consumer's channel is closed for it, because the user may open no further
+    /// one. Does not run it if a task arrives meanwhile.
+    asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
+
+    const work_queues& queues() const { return queues_; }
+    /// Those that are running or about to.
+    std::vector<const queue_consumer*> consumers(std::size_t queue) const;
+    /// Those that the broker has registered.
+    std::size_t consumer_count(std::size_t queue) const;
+    /// Closes the channels, after all acknowledgements.
+    asio::awaitable<void> close();
+    /// Awaits the deletion of all leases, for 5 s at most.
+    asio::awaitable<void> end_leases();
+    /// Lets the event loop end.
+    void stop_timers() { alarm_.stop(); }
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    // driver.cpp: what happens
+    delivery_sink make_sink();
+    queue_consumer& consumer_for(const scheduling::action::subscribe& request);
+    void on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next);
+    void on_taken_back(const scheduling::origin& from, const error& reason);
+    void on_consumer_failed(const scheduling::origin& from, const error& reason);
+    void check_fetch_channels();
+    asio::awaitable<void> on_connected();
+    asio::awaitable<void> await_change(std::function<bool()> condition,
+                                       std::chrono::milliseconds at_most);
+
+    // driver_actions.cpp: what the scheduler asks for
+    void execute(const scheduling::action::subscribe& request);
+    void execute(const scheduling::action::cancel& request);
+    void execute(const scheduling::action::poll& request);
+    void execute(const scheduling::action::fetch& request);
+    void execute(const scheduling::action::drain& request);
+    void execute(const scheduling::action::run& request);
+    void execute(const scheduling::action::terminate& request);
+    void execute(const scheduling::action::publish& request);
+    void execute(const scheduling::action::settle& request) { acks_.settle(request); }
+    void execute(const scheduling::action::forget& request) { held_.forget(request.delivery); }
+    void execute(const scheduling::action::lease& request);
+    void execute(const scheduling::action::delete_lease& request);
+    void execute(const scheduling::task_event& event) const { on_event_(event); }
+    /// Runs a coroutine, and passes its result to `then`.
+    template <class Result, class Function>
+    void spawn(asio::awaitable<Result> work, Function then);
+
+    strand strand_;
+    scheduling::scheduler& scheduler_;
+    const worker_options& options_;
+    reporter& log_;
+    fetcher::connections over_;
+    uuid_source& ids_;
+    work_queues& queues_;
+    handlers report_;
+    std::function<void(const scheduling::task_event&)> on_event_;
+    any_runner runner_;
+    runner_traits traits_;
+    in_flight held_;
+    ack_sender acks_;
+    delivery_sink sink_;
+    std::map<std::size_t, queue_consumer> consumers_; // by the scheduler's numbers
+    std::deque<fetcher> fetchers_;                    // by queue
+    std::vector<const held_delivery*> run_tasks_;     // kept for its capacity
+    alarm_clock alarm_;
+    std::vector<std::shared_ptr<wake_up>> waiters_; // for the next actions
+    bool is_started_ = false;
+    bool is_executing_ = false;
+};
+
+} // namespace taskwire::tools::worker
