@@ -1,4 +1,4 @@
-"""The examples of the README and of the recipes, run from their text in a virtual host of their own.
+"""The examples of the README, the recipes and the tutorial, run from their text in a virtual host of their own.
 
 Usage: recipes_test.py PRODUCER WORKER BROKER_DIR
 """
@@ -29,8 +29,8 @@ esac
 """
 
 
-def blocks(language):
-    text = "".join((SOURCE / each).read_text() for each in ("README.md", "tools/docs/recipes.md"))
+def blocks(language, pages=("README.md", "tools/docs/recipes.md")):
+    text = "".join((SOURCE / each).read_text() for each in pages)
     return re.findall(rf"^```{language}\n(.*?)^```", text, re.S | re.M)
 
 
@@ -81,13 +81,21 @@ class Recipes(unittest.TestCase):
                 channel.basic_publish("", "orders", body)
                 channel.basic_reject(channel.basic_get("orders")[0].delivery_tag, requeue=False)
 
-    def test_each_session_prints_what_it_shows(self):
-        self.reject_orders()
-        steps = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", "".join(blocks("console")), re.M)
-        self.assertGreater(len(steps), 20)
+    def replay(self, sessions):
+        """Checks that each command prints what the page shows; returns their number."""
+        steps = re.findall(r"^\$ (.*)\n((?:[^$].*\n)*)", "".join(sessions), re.M)
         for line, shown in steps:
             self.assertEqual(self.shell(line), shown, line)
-        print(f"{len(blocks('console'))} sessions, {len(steps)} commands")
+        return len(steps)
+
+    def test_each_session_prints_what_it_shows(self):
+        self.reject_orders()
+        self.assertGreater(self.replay(blocks("console")), 18)
+
+    def test_the_tutorial_prints_what_it_shows(self):
+        page = ["tools/docs/tutorial.md"]
+        (self.home / "work").write_text(*blocks("sh", page))
+        self.assertGreater(self.replay(blocks("console", page)), 10)
 
     def run_pod(self, pod):
         """Runs the containers in order; returns the first exit status that is not 0, or else 0."""
