@@ -52,9 +52,8 @@ class Patience(OwnBrokerCase):
         process.send_signal(signal.SIGTERM)
         self.assertIn("waiting for 1 task (m-1)", process.stderr.readline().decode())
         self.until_count(1)
-        gate.let_go()
         _, err = self.finish(process, expect=75)
-        self.assertIn("task m-1 is done, but its channel has closed: it will be delivered again", err)
+        self.assertIn("task m-1: a task ran longer than the 1.0s that the broker allows", err)
         self.assertEqual(self.count(), 1)
 
     def test_bodies_whose_reader_is_slow_come_again(self):

@@ -59,12 +59,10 @@ asio::awaitable<bool> queue_probe::are_retries_back() {
     const std::size_t count = driver_.tasks().late_retry_count(clock::now());
     if (count == 0)
         co_return true;
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
-        const queue_answer answer = co_await survey(by_, queues_[queue].name);
-        const auto* counts = std::get_if<queue_counts>(&answer);
-        if (counts != nullptr && counts->consumers > driver_.consumer_count(queue))
-            co_return true;
-    }
+    const queue_answer answer = co_await survey(by_, queues_.front().name); // it is the only one
+    const auto* counts = std::get_if<queue_counts>(&answer);
+    if (counts != nullptr && counts->consumers > driver_.consumer_count(0))
+        co_return true;
     const std::string which =
         count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
     if (const std::size_t lost = driver_.give_up_retries(); lost > 0) {

@@ -207,7 +207,8 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .lease_time = from.lease_time,
         .kills_on_loss = from.kills_on_lost,
         .has_drain_timeout = from.drain_timeout.has_value(),
-        .awaits_retries = from.exit_when_empty};
+        // Workers that poll cannot see each other, so none can tell who else may have got a retry.
+        .awaits_retries = from.exit_when_empty && from.queues.size() == 1};
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
     if (from.command.empty()) { // each body on its way to stdout is a run
