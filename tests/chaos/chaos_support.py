@@ -322,6 +322,7 @@ class Fleet:
         self.backlog = [[] for _ in range(producers)]   # to be fed again
         self.unsent = [b""] * producers
         self.started = {"producer": 0, "worker": 0}
+        self.last_end = None
         self.begun_at = {}
         self.fed_until = time.monotonic()
         self.is_feeding = True   # until settle
@@ -352,6 +353,7 @@ class Fleet:
                 if each and each.popen.poll() is not None:
                     self.gather()
                     each.check_end(self.RESTARTED)
+                    self.last_end = f"{kind}, status {each.popen.returncode}: {each.said()[-1500:]}"
                     each.close()
                     all_of[index] = None
                 if not all_of[index] and (kind == "worker" or self.is_feeding or

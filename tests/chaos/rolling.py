@@ -57,7 +57,7 @@ class Fleets:
             fleet.settle()
             until(lambda: fleet.producers[0] is None, "the producer's end", self.tick)
             if fleet.started != {"producer": 1, "worker": 2}:
-                raise AssertionError(f"a program ended before; started were {fleet.started}")
+                raise AssertionError(f"a program ended early: {fleet.last_end}")
             counts[fleet.queue] = fleet.ledger.verdict()
         return counts
 

@@ -11,8 +11,8 @@ import threading
 import unittest
 
 import worker_support
-from scripted_broker import (CANCEL, CHANNEL_CLOSE, CONSUME, DECLARE, DECLARE_OK, PUBLISH, SAID,
-                             Server, closing, delivery, method, short)
+from scripted_broker import (CANCEL, CHANNEL_CLOSE, CHANNEL_OPEN, CLOSE, CONSUME, DECLARE, DECLARE_OK,
+                             PUBLISH, SAID, Server, closing, delivery, method, short)
 from worker_support import PATIENCE_S, Gate, ProcessCase
 
 
@@ -48,6 +48,15 @@ class Script(ProcessCase):
         self.assertEqual(out, b"task")
         self.assertIn("trying again", err)
         self.assertIn("back after", err)
+
+    def test_a_broker_that_shuts_down_between_two_questions_is_waited_for(self):
+        for last in (CHANNEL_OPEN, DECLARE, CHANNEL_CLOSE):
+            def shuts_down(channel, last=last):
+                return SAID[last](channel) + closing(CLOSE, 0, 320, b"CONNECTION_FORCED - shutdown")
+
+            with self.subTest(last=last):
+                self.serve({last: first_then(shuts_down, last), CONSUME: self.gives_a_task})
+                self.assertEqual(self.work("--once", "q", "cat")[0], b"task")
 
     def test_a_queue_that_another_makes_at_the_same_time_is_used(self):
         answers = iter([404, 406, 406])  # look up the queue; create its failed queue; create it

@@ -161,7 +161,10 @@ asio::awaitable<void> connection_watch::await_answer(std::function<asio::awaitab
         // The client may learn of the loss a moment after `ask` does.
         co_await asio::post(strand_, asio::use_awaitable);
         if (loss_count_ == losses_before) {
-            if (!is_away(*fault) || !may_await_queue(*fault, std::string(queue)))
+            // It reports a connection that the broker has closed only when the socket is closed.
+            const bool is_closing = !has_ended_ && (fault->code() == errc::connection_lost ||
+                                                    fault->code() == reply_code::connection_forced);
+            if (!is_closing && (!is_away(*fault) || !may_await_queue(*fault, std::string(queue))))
                 throw *fault;
             co_await changed_.wait_for(queue_pause);
             continue;
