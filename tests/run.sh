@@ -160,7 +160,8 @@ main() {
         build "$tier"
         # Options such as -R may select no test of this tier, but some of the next.
         [[ $(ctest_in "$tier" -N) != *'Total Tests: 0' ]] || continue
-        trap 'stop_brokers "$tier"' EXIT
+        # shellcheck disable=SC2064 # the local variable is gone when the trap runs
+        trap "stop_brokers $tier" EXIT
         ctest_in "$tier" --output-on-failure --no-tests=error
         trap - EXIT
         has_run=yes
