@@ -90,7 +90,7 @@ class Recipes(unittest.TestCase):
 
     def test_each_session_prints_what_it_shows(self):
         self.reject_orders()
-        self.assertGreater(self.replay(blocks("console")), 18)
+        self.assertGreater(self.replay(blocks("console")), 20)
 
     def test_the_tutorial_prints_what_it_shows(self):
         page = ["tools/docs/tutorial.md"]
