@@ -57,7 +57,7 @@ class consumer_set {
         consumer_phase phase = consumer_phase::idle;
         std::size_t prefetch = 1;
         std::size_t unsettled = 0;
-        std::size_t settling = 0; // no longer unsettled, but the broker does not know yet
+        std::size_t settling = 0; // acknowledgements that are decided but not yet sent
 
         std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
         bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
