@@ -9,8 +9,10 @@ add_dependencies(tests-default tests-fast)
 
 # Words for the tests' commands.
 set(python /usr/bin/python3) # Debian's: it finds python3-pika
-set(producer $<TARGET_FILE:taskwire-producer>)
-set(worker $<TARGET_FILE:taskwire-worker>)
+set(taskwire $<TARGET_FILE:taskwire-cli>)
+foreach(subcommand IN ITEMS producer worker bench)
+    set(${subcommand} $<TARGET_FILE_DIR:taskwire-cli>/taskwire-${subcommand})
+endforeach()
 set(broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/broker.sh)
 set(on_broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_broker.sh)
 set(with_url ${on_broker_sh} url)

@@ -1,4 +1,4 @@
-# The command-line producer, worker and benchmark. They link taskwire::client's public headers only.
+# The program `taskwire`. It uses only the public headers of taskwire::client.
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_path(TASKWIRE_CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED
@@ -69,9 +69,9 @@ taskwire_add_room(console
         reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(cli
-    SOURCES arguments.cpp command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp
-        nearest_name.cpp option.cpp option_value.cpp program.cpp shared_options.cpp shell_word.cpp
-        text_file.cpp
+    SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp mistakes.cpp
+        nearest_name.cpp option.cpp option_sources.cpp option_value.cpp program.cpp
+        shared_options.cpp shell_word.cpp text_file.cpp
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
@@ -80,9 +80,9 @@ taskwire_add_room(broker
         high_priority_rungs.cpp queue_traits.cpp queues.cpp retry_delays.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
 
-# The tools without main(), for their tests. No tool sees another.
+# The subcommands. None sees another.
 taskwire_add_room(producer
-    SOURCES delimiter.cpp doubtful_tasks.cpp json_object.cpp json_task.cpp kept_input.cpp
+    SOURCES delimiter.cpp doubtful_tasks.cpp help_text.cpp json_object.cpp json_task.cpp kept_input.cpp
         kept_parts.cpp options.cpp original_values.cpp producer.cpp producer_outcomes.cpp
         producer_target.cpp record_count.cpp records.cpp rejects_file.cpp results.cpp run.cpp
         tracker.cpp
@@ -90,7 +90,7 @@ taskwire_add_room(producer
 taskwire_add_room(worker
     SOURCES ack_sender.cpp body_writer.cpp command_check.cpp command_output.cpp command_run.cpp
         copy_publisher.cpp driver.cpp driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp
-        in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp options.cpp output_shape.cpp
+        help_text.cpp in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp option_table.cpp options.cpp output_shape.cpp
         process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp
         run.cpp rungs.cpp scheduling_options.cpp statistics.cpp stderr_log.cpp stop_watchdog.cpp
         substitution.cpp task.cpp task_environment.cpp verdict.cpp waiting_tasks.cpp worker.cpp
@@ -98,40 +98,54 @@ taskwire_add_room(worker
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check
-    SOURCES run.cpp
+    SOURCES help_text.cpp run.cpp
     USES taskwire_tools_cli taskwire_tools_health)
 taskwire_add_room(failed
-    SOURCES copies.cpp failed_task.cpp inspection.cpp listing.cpp options.cpp queue_reader.cpp
+    SOURCES copies.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp options.cpp queue_reader.cpp
         result.cpp returner.cpp run.cpp run_marks.cpp selection.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(topology
-    SOURCES audit.cpp definitions.cpp options.cpp run.cpp unused_rungs.cpp
+    SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp run.cpp unused_rungs.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(bench
-    SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp load.cpp options.cpp producer_lane.cpp
+    SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp producer_lane.cpp
         report.cpp run.cpp stamp.cpp verifier.cpp
     USES taskwire_tools_broker taskwire_tools_process nlohmann_json::nlohmann_json)
+taskwire_add_room(program
+    SOURCES overview.cpp subcommands.cpp
+    USES taskwire_tools_producer taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology
+        taskwire_tools_check taskwire_tools_bench)
+
+# Under these names the program runs one subcommand.
+set(link_names taskwire-producer taskwire-worker taskwire-bench)
+function(taskwire_add_links program)
+    foreach(name IN LISTS link_names)
+        add_custom_command(TARGET ${program} POST_BUILD COMMAND ${CMAKE_COMMAND} -E create_symlink
+            taskwire $<TARGET_FILE_DIR:${program}>/${name})
+    endforeach()
+endfunction()
+
+add_executable(taskwire-cli program/main.cpp)
+set_target_properties(taskwire-cli PROPERTIES OUTPUT_NAME taskwire)
+target_link_libraries(taskwire-cli PRIVATE taskwire_tools_program)
+taskwire_add_links(taskwire-cli)
+foreach(name IN LISTS link_names)
+    add_custom_target(${name} DEPENDS taskwire-cli)
+endforeach()
 
 # A script may start a tool for each task, and to load the C++ runtime takes a fifth of such a
 # run. OpenSSL stays shared, for its security updates.
 include(CheckLinkerFlag)
 set(own_runtime -static-libstdc++ -static-libgcc LINKER:--as-needed,--gc-sections)
 check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
-foreach(tool IN ITEMS producer worker bench)
-    add_executable(taskwire-${tool} ${tool}/main.cpp)
-    target_link_libraries(taskwire-${tool} PRIVATE taskwire_tools_${tool})
-    if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
-        target_link_options(taskwire-${tool} PRIVATE ${own_runtime})
-    endif()
-endforeach()
-target_link_libraries(taskwire-worker PRIVATE
-    taskwire_tools_check taskwire_tools_failed taskwire_tools_topology)
+if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
+    target_link_options(taskwire-cli PRIVATE ${own_runtime})
+endif()
 
 # The manual pages and completions in share/ are committed, so that a cross build need not run this.
 if(TASKWIRE_BUILD_TESTS)
     add_executable(taskwire-manual manual/completions.cpp manual/main.cpp manual/man_page.cpp)
-    target_link_libraries(taskwire-manual PRIVATE taskwire_tools_producer taskwire_tools_worker
-        taskwire_tools_failed taskwire_tools_topology taskwire_tools_check taskwire_tools_bench)
+    target_link_libraries(taskwire-manual PRIVATE taskwire_tools_program)
     add_custom_target(manual COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/manual/write.sh
         $<TARGET_FILE:taskwire-manual> ${CMAKE_CURRENT_SOURCE_DIR})
 endif()

@@ -14,7 +14,7 @@ usage: tools/package.sh [--arm64]
 Installs what is missing (Debian 12), and writes into build/packages:
 
   taskwire_*.deb, libtaskwire-dev_*.deb   for Debian 12 and later
-  taskwire-*-linux-*.tar.gz               static programs, manual, completions, systemd unit
+  taskwire-*-linux-*.tar.gz               static program, manual, completions, systemd unit
   SHA256SUMS
 
   --arm64   also the tarball for arm64, by Debian's cross compiler
@@ -39,7 +39,7 @@ pack_native() {
     quietly "$log" cpack --config "$build/CPackConfig.cmake" -B "$out"
     rm -r "$out/_CPack_Packages"
     quietly "$log" "$root/tools/packaging/tarball.sh" "$build" "$(dpkg --print-architecture)" "$out"
-    step_done "Debian packages and static programs"
+    step_done "Debian packages and static program"
 }
 
 pack_arm64() {
@@ -54,7 +54,7 @@ pack_arm64() {
         "-DOPENSSL_SSL_LIBRARY=$openssl/usr/lib/aarch64-linux-gnu/libssl.a" \
         "-DOPENSSL_CRYPTO_LIBRARY=$openssl/usr/lib/aarch64-linux-gnu/libcrypto.a"
     quietly "$log" "$root/tools/packaging/tarball.sh" "$build" arm64 "$out"
-    step_done "static programs"
+    step_done "static program"
 }
 
 main() {

@@ -14,7 +14,7 @@ Installs what is missing (Debian packages), builds the tools and runs 20 tasks t
 RabbitMQ, which is gone afterwards. One of two workers is killed with SIGKILL in the middle of a
 task. Exits 0 only if all 20 tasks were confirmed and done.
 
-  --tools DIR   use taskwire-producer and taskwire-worker of DIR instead of building them
+  --tools DIR   use the taskwire in DIR instead of building it
 
 environment:
   AMQP_URL      use this broker instead of a private one
@@ -74,9 +74,9 @@ build_tools() {
         '-DCMAKE_CXX_FLAGS_RELEASE=-O1 -DNDEBUG' \
         -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF \
         -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0
-    quietly "$build/build.log" cmake --build "$build" --target taskwire-producer taskwire-worker
+    quietly "$build/build.log" cmake --build "$build" --target taskwire-cli
     tools=$build/tools
-    step_done "taskwire-producer and taskwire-worker in ${tools#"$root"/}"
+    step_done "taskwire in ${tools#"$root"/}"
 }
 
 start_broker() {
@@ -110,7 +110,7 @@ END
 }
 
 start_worker() { # start_worker NAME
-    "$tools/taskwire-worker" "$queue" -- "$temp/work.sh" "$1" "$temp/ledger" \
+    "$tools/taskwire" worker "$queue" -- "$temp/work.sh" "$1" "$temp/ledger" \
         </dev/null >"$temp/worker-$1.log" 2>&1 &
     worker_pids[$1]=$!
 }
@@ -123,8 +123,8 @@ publish() {
         # all.
         bodies+=("task $number $( ((number % 2)) && echo ...... || echo .)")
     done
-    "$tools/taskwire-producer" --create --print id "$queue" "${bodies[@]}" \
-        </dev/null >"$temp/confirmed" 2>"$temp/producer.log" || fail "the producer ended with $?"
+    "$tools/taskwire" producer --create --print id "$queue" "${bodies[@]}" \
+        </dev/null >"$temp/confirmed" 2>"$temp/producer.log" || fail "the producer exited with status $?"
 }
 
 # Waits until the ledger shows that both workers have done a task and one has begun a heavy one.
@@ -168,7 +168,7 @@ drain_workers() {
     local name
     kill -TERM "${worker_pids[@]}"
     for name in "${!worker_pids[@]}"; do
-        wait "${worker_pids[$name]}" || fail "worker $name ended with $?"
+        wait "${worker_pids[$name]}" || fail "worker $name exited with status $?"
         unset "worker_pids[$name]"
     done
 }
@@ -182,7 +182,7 @@ print_table() {
             names[$2] = 1
         }
         END {
-            printf "\n  %-8s %-38s %s\n", "worker", "tasks begun, first delivery", "redelivered"
+            printf "\n  %-8s %-38s %s\n", "worker", "tasks started, first delivery", "redelivered"
             for (i = 65; i <= 67; ++i) {
                 name = sprintf("%c", i)
                 if (!(name in names)) continue
@@ -231,7 +231,7 @@ main() {
     publish
     start_worker A
     start_worker B
-    step_done "$(wc -l <"$temp/confirmed") tasks confirmed, workers A and B at work"
+    step_done "$(wc -l <"$temp/confirmed") tasks confirmed, workers A and B are running"
     step 'kill -9'
     kill_one_worker
     start_worker C
@@ -239,7 +239,7 @@ main() {
     step work
     await_all_done
     drain_workers
-    step_done "$(count_done) done, the workers have drained and left"
+    step_done "$(count_done) done, the workers have shut down gracefully"
     print_table
     judge
 }

@@ -40,9 +40,9 @@ struct reply_of<spec::basic::get> {
 /// A request through any core that takes encoded methods. Completes with (error, reply).
 template <class Core, class Method, class Token>
 auto request(const std::shared_ptr<Core>& core, const Method& method, Token&& token) {
-    static_assert(!std::same_as<Method, spec::basic::consume>,
-                  "a taskwire::consumer takes deliveries; a bare basic.consume would bring them to "
-                  "nobody");
+    static_assert(
+        !std::same_as<Method, spec::basic::consume>,
+        "use a taskwire::consumer; nothing would receive the deliveries of a bare basic.consume");
     using result = typename reply_of<Method>::type;
     return initiate<result>(
         core, std::forward<Token>(token),

@@ -31,8 +31,8 @@ void check_agreement(const uri& other, const connect_options& with) {
     if (differs(other.user, protocol.credentials.user) ||
         differs(other.password, protocol.credentials.password) ||
         (other.vhost && apply_defaults(other).vhost != protocol.virtual_host))
-        throw std::system_error{errc::bad_uri,
-                                "one connection's hosts have the same user, password and vhost"};
+        throw std::system_error{
+            errc::bad_uri, "all hosts of a connection must have the same user, password and vhost"};
 }
 
 void apply(const endpoint_options& from, connect_options& to) {

@@ -40,7 +40,7 @@ std::string detail::what_of(const std::exception_ptr& thrown) {
     } catch (const std::exception& why) {
         return why.what();
     } catch (...) {
-        return "an exception that is no std::exception";
+        return "an exception that is not a std::exception";
     }
 }
 

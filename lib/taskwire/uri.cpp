@@ -85,15 +85,15 @@ std::string parser::parse(std::string_view text) {
     const std::string_view scheme = text.substr(0, scheme_end == npos ? 0 : scheme_end);
     out_.tls = equal_ignoring_case(scheme, "amqps");
     if (!out_.tls && !equal_ignoring_case(scheme, "amqp"))
-        return "it must begin with amqp:// or amqps:// (and a ',' in a password is written %2c)";
+        return "it must start with amqp:// or amqps:// (and a ',' in a password is written %2c)";
     const std::string_view rest = text.substr(scheme_end + 3);
     if (rest.find('#') != npos)
         return "a '#' must be written %23";
     const std::size_t authority_end = std::min(rest.find_first_of("/?"), rest.size());
     const std::string_view authority = rest.substr(0, authority_end);
     if (rest.find('@', authority_end) != npos && is_half_a_password(authority)) {
-        return "a '/' or '?' in the user name or password must be written %2f or %3f, an '@' "
-               "behind the host %40";
+        return "a '/' or '?' in the user name or password must be written %2f or %3f, and an '@' "
+               "after the host %40";
     }
     std::string error = parse_authority(authority);
     const split_result query = split(rest.substr(authority_end), '?');
@@ -125,7 +125,7 @@ std::string parser::parse_host(std::string_view text) {
     if (text.starts_with('['))
         return parse_ip_literal(text);
     if (text.find_first_of("[]") != npos)
-        return "brackets in the host belong around the whole of an IPv6 address";
+        return "brackets in the host must enclose a whole IPv6 address";
     const split_result parts = split(text, ':');
     if (parts.tail.find(':') != npos)
         return "more than one ':' in the host; an IPv6 address needs brackets: [::1]";
@@ -146,7 +146,7 @@ std::string parser::parse_ip_literal(std::string_view text) {
                                return hex_value(c) >= 0 || c == ':' || c == '.';
                            });
     if (!plausible || !percent_decode(inner, out_.host.emplace()))
-        return "what stands in brackets is not an IPv6 address";
+        return "the text in brackets is not an IPv6 address";
     const std::string_view rest = text.substr(end + 1);
     if (!rest.empty() && !rest.starts_with(':'))
         return "only a port may follow the bracketed address";

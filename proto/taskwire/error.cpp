@@ -76,7 +76,7 @@ const char* text_of(errc code) {
     case errc::certificate_not_yet_valid:
         return "the server's certificate is not valid yet";
     case errc::certificate_untrusted:
-        return "the server's certificate comes from nobody that we trust";
+        return "the server's certificate was not issued by a trusted authority";
     case errc::certificate_wrong_name:
         return "the server's certificate is for another name";
     case errc::certificate_revoked:
@@ -84,7 +84,7 @@ const char* text_of(errc code) {
     case errc::certificate_refused:
         return "the server's certificate was not accepted";
     case errc::client_certificate_refused:
-        return "the server wants another client certificate";
+        return "the server requires a valid client certificate";
     case errc::tls_not_spoken:
         return "the server does not speak TLS";
     case errc::tls_required:

@@ -218,7 +218,7 @@ TEST_SUITE("tls") {
         };
         const auto cert = certificate_path("client.pem");
         const auto key = certificate_path("client-encrypted.key");
-        const std::string cannot_read_key = "cannot read its key, or it needs another passphrase, "
+        const std::string cannot_read_key = "wrong passphrase, or cannot read the private key "
                                             "from '" +
                                             key + "'";
         const row rows[] = {
@@ -227,7 +227,9 @@ TEST_SUITE("tls") {
              "'nowhere.pem': " + std::system_category().message(ENOENT)},
             {"no certificates", {.ca_file = key}, "cannot read certificates from '" + key + "'"},
             {"no list", {.crl_file = cert}, "cannot read revoked certificates from '" + cert + "'"},
-            {"no certificate", {.certificate_file = key}, "cannot read our certificate from"},
+            {"no certificate",
+             {.certificate_file = key},
+             "cannot read the client certificate from"},
             {"no passphrase", {.certificate_file = cert, .key_file = key}, cannot_read_key},
             {"wrong passphrase",
              {.certificate_file = cert, .key_file = key, .key_passphrase = "s3cret"},
@@ -235,7 +237,7 @@ TEST_SUITE("tls") {
             {"another's key",
              {.certificate_file = cert, .key_file = certificate_path("server.key")},
              "server.key'"},
-            {"a key alone", {.key_file = key}, "a key without its certificate"},
+            {"a key alone", {.key_file = key}, "a private key is given without a certificate"},
         };
         for (const auto& [name, tls, text] : rows) {
             CAPTURE(name);

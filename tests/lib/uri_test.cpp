@@ -219,11 +219,12 @@ TEST_CASE("the error names the part and quotes nothing") {
           "bad URL: the vhost is one segment; a '/' in it must be written %2f");
     CHECK(refusal("amqp://me:secret@h?heartbeat=x") ==
           "bad URL: heartbeat must be a whole number from 0 to 65535");
-    CHECK(refusal("amqp://me:12/secret@h") ==
-          "bad URL: a '/' or '?' in the user name or password must be written %2f or %3f, an '@' "
-          "behind the host %40");
+    CHECK(
+        refusal("amqp://me:12/secret@h") ==
+        "bad URL: a '/' or '?' in the user name or password must be written %2f or %3f, and an '@' "
+        "after the host %40");
     CHECK(refusal("secret@h") ==
-          "bad URL: it must begin with amqp:// or amqps:// (and a ',' in a password is written "
+          "bad URL: it must start with amqp:// or amqps:// (and a ',' in a password is written "
           "%2c)");
 }
 

@@ -16,6 +16,11 @@ GENERATOR = os.path.abspath(sys.argv.pop(1))
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
 SHARE = TOOLS / "share"
 COMPLETED = {  # what is typed, and its last word after a tab
+    "taskwire wor": "worker",
+    "taskwire worker --exit-when-e": "--exit-when-empty",
+    "taskwire worker mails unu": "unusual.conf",
+    "taskwire failed mails ret": "retry",
+    "taskwire producer --id sh": "sha256",
     "taskwire-worker --exit-when-e": "--exit-when-empty",
     "taskwire-worker --on-lost ki": "kill",
     "taskwire-worker --config unu": "unusual.conf",
@@ -38,7 +43,7 @@ class Pages(unittest.TestCase):
     def test_what_is_committed_is_what_the_tables_say(self):
         subprocess.run([TOOLS / "manual/write.sh", GENERATOR, self.folder], check=True)
         written = [each.relative_to(self.folder) for each in self.folder.rglob("*") if each.is_file()]
-        self.assertEqual(len(written), 23)
+        self.assertEqual(len(written), 27)
         stale = [str(each) for each in written if (TOOLS / each).read_text() != (self.folder / each).read_text()]
         self.assertFalse(stale, "build the target `manual`")
 

@@ -1,4 +1,5 @@
-"""The reference pages have a table entry for each name that the sources in tools/ give a command or the broker.
+"""The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
+and texts for users have the field's vocabulary.
 
 Usage: reference_test.py ROOT
 """
@@ -47,6 +48,24 @@ class Reference(unittest.TestCase):
     def test_each_queue_argument(self):
         self.assert_documented(in_sources("task_format/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7,
                                "task-format.md", "Queues")
+
+
+class Vocabulary(unittest.TestCase):
+    PRIVATE = re.compile(r"\b(rungs?|ladder|park(ed|ing)|(is|was|or) away|lost runs?|look(s|ing)? at|heed|mend|begins?"
+                         r"|tells more|must bear|ends with \d+)\b")
+
+    def test_texts_for_users_have_no_private_words(self):
+        root = TOOLS.parent
+        texts = {each: each.read_text(encoding="utf-8") for pattern in (
+            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/*/help.txt")
+            for each in root.glob(pattern)}
+        for each in TOOLS.glob("*/*.[ch]pp"):
+            code = re.sub(r"(^| )//.*", "", each.read_text(encoding="utf-8"), flags=re.M)
+            texts[each] = "\n".join(re.findall(r'"((?:\\.|[^"\\\n])*)"', code))
+        self.assertGreater(len(texts), 200)
+        found = [f"{each.relative_to(root)}: {word.group()}" for each, text in texts.items()
+                 for word in self.PRIVATE.finditer(text)]
+        self.assertEqual(found, [])
 
 
 if __name__ == "__main__":

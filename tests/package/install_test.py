@@ -18,10 +18,11 @@ class Install(PackageCase):
         self.assertTrue(os.access(prefix / "lib/systemd/system-generators/taskwire-generator", os.X_OK))
         self.assertNotIn("libfmt", run("ldd", prefix / "bin/taskwire-worker"))
         self.assertNotRegex(run("ldd", prefix / "bin/taskwire-producer"), r"libstdc|libm\.")  # slow to load
-        self.assertIn("taskwire.7", run("man", "-M", prefix / "share/man", "-w", "taskwire"))
+        self.assertRegex(run("man", "-M", prefix / "share/man", "-aw", "taskwire"), r"taskwire\.1\n.*taskwire\.7")
+        self.assertEqual(os.readlink(prefix / "bin/taskwire-worker"), "taskwire")
         shutil.move(BUILD / "install_manifest_tools.txt", self.folder)  # no other is to be removed
         run("cmake", "-P", SOURCE / "lib/cmake/TaskwireUninstall.cmake", cwd=self.folder)
-        self.assertEqual([each for each in prefix.rglob("*") if each.is_file()], [])
+        self.assertEqual([each for each in prefix.rglob("*") if each.is_file() or each.is_symlink()], [])
 
     def test_clang_calls_every_operation_of_archives_that_were_moved(self):
         moved = self.install("dev").rename(self.folder / "moved")

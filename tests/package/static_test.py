@@ -1,4 +1,4 @@
-"""The static programs of the tarball, in roots of other systems and in those of the Containerfile."""
+"""The static program of the tarball, in roots of other systems and in those of the Containerfile."""
 import json
 import os
 import pathlib
@@ -65,8 +65,8 @@ class Static(PackageCase):
             elif verb == "COPY":
                 is_staged = words[0].startswith("--from=")
                 origin = stages[words.pop(0).split("=")[1]] if is_staged else self.folder / "bin"
-                for each in words[:-1]:
-                    put(root, words[-1] + os.path.basename(each), origin / each.lstrip("/"))
+                shutil.copytree(origin / words[0].lstrip("/"), root / words[1].lstrip("/"), symlinks=True,
+                                dirs_exist_ok=True)
             elif verb != "#":
                 self.assertIn(verb, ("USER", "STOPSIGNAL", "ENTRYPOINT"))
                 settings[verb] = " ".join(words)
@@ -92,8 +92,9 @@ class Static(PackageCase):
         self.assertEqual((worker.communicate(timeout=60)[0], worker.returncode), ("task\n", 0))
 
     def test_the_tarball_is_whole(self):
+        self.assertRegex(run("file", self.folder / "bin/taskwire"), "static-pie linked.*, stripped")
         for tool in ("producer", "worker", "bench"):
-            self.assertRegex(run("file", self.folder / f"bin/taskwire-{tool}"), "static-pie linked.*, stripped")
+            self.assertEqual(os.readlink(self.folder / f"bin/taskwire-{tool}"), "taskwire")
             self.assertTrue((self.folder / f"share/man/man1/taskwire-{tool}.1").exists())
         self.assertTrue((self.folder / "lib/systemd/system/taskwire-worker@.service").exists())
 
@@ -124,7 +125,7 @@ class Static(PackageCase):
         produce = [self.folder / "bin/taskwire-producer", "--create", self.queue, "task"]
         run(*produce, **how)
         maps = run(self.folder / "bin/taskwire-worker", "--once", self.queue, "--shell", "cat /proc/$PPID/maps", **how)
-        self.assertIn("bin/taskwire-worker", maps)
+        self.assertIn("bin/taskwire", maps)
         self.assertNotRegex(maps, r"\.so\b")
         conf.write_text(OPENSSL_CONF + "MaxProtocol = TLSv1.1\n")
         self.assertIn("TLS", run(*produce, expect=69, **how))

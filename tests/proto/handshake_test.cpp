@@ -116,7 +116,8 @@ TEST_CASE("something else that answers is not AMQP") {
     script{}
         .expect("AMQP 0 0 9 1")
         .server("AMQP\0\0\x09\x01"s)
-        .event("closed the server does not speak AMQP 0-9-1 'it only echoes what we say' by peer")
+        .event(
+            "closed the server does not speak AMQP 0-9-1 'it only echoes what it receives' by peer")
         .replay();
 }
 
@@ -132,7 +133,7 @@ TEST_CASE("a transport that knows why it is lost is believed") {
     login()
         .expect("0 connection.start-ok ...")
         .client([](world& w) { w.lose(errc::client_certificate_refused); })
-        .event("closed the server wants another client certificate")
+        .event("closed the server requires a valid client certificate")
         .replay();
 }
 

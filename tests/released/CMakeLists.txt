@@ -17,7 +17,7 @@ foreach(version IN ITEMS v1 v2)
     taskwire_add_test(released-${version}.tasks extra BROKER
         COMMAND ${with_url} ${python} ${scripts}/tasks.py ${producer} ${worker})
     taskwire_add_test(released-${version}.options extra CERTIFICATES
-        COMMAND ${python} ${scripts}/options.py ${producer} ${worker} $<TARGET_FILE:taskwire-bench>
+        COMMAND ${python} ${scripts}/options.py ${producer} ${worker} ${bench}
             ${certificates_dir}/ca.pem)
 endforeach()
 taskwire_add_test(released-v2.output extra BROKER

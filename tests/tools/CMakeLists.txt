@@ -19,7 +19,7 @@ taskwire_add_room_test(console
     duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
     redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
 taskwire_add_room_test(cli EXHAUSTIVE
-    arguments_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
+    mistakes_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
 taskwire_add_room_test(task_format
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
     property_builder_test.cpp queue_plan_test.cpp task_copy_test.cpp task_line_test.cpp
@@ -51,23 +51,19 @@ taskwire_add_room_test(bench bench_options_test.cpp bench_parts_test.cpp)
 
 # The command lines of all tools.
 add_executable(tools_options_test option_values_test.cpp)
-target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_tools_producer
-    taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology taskwire_tools_bench)
+target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_tools_program)
 taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
-# The help texts in the repository are those that the tools print.
-foreach(tool IN ITEMS producer worker bench)
-    taskwire_add_test(tools.help-${tool} fast
-        COMMAND sh -c "COLUMNS= \"$0\" --help | diff \"$1\" -" $<TARGET_FILE:taskwire-${tool}>
-            ${PROJECT_SOURCE_DIR}/tools/${tool}/help.txt)
-endforeach()
-foreach(subcommand IN ITEMS failed topology)
+# The help texts in the repository are those that the program prints.
+foreach(subcommand IN ITEMS producer worker failed topology check bench)
     taskwire_add_test(tools.help-${subcommand} fast
-        COMMAND sh -c "COLUMNS= \"$0\" ${subcommand} --help | diff \"$1\" -" ${worker}
+        COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
             ${PROJECT_SOURCE_DIR}/tools/${subcommand}/help.txt)
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
+
+taskwire_add_test(tools.subcommands fast COMMAND ${python} ${here}/subcommands_test.py ${taskwire})
 
 # The programs against scripted servers.
 taskwire_add_test(tools.hostile extra
@@ -98,7 +94,7 @@ taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)
 taskwire_add_test(tools.bench-broker extra BROKER
-    COMMAND ${python} ${here}/bench_broker_test.py $<TARGET_FILE:taskwire-bench> ${broker_sh})
+    COMMAND ${python} ${here}/bench_broker_test.py ${bench} ${broker_sh})
 
 # These stop, suspend and kill brokers of their own.
 taskwire_add_test(tools.producer-faults extra

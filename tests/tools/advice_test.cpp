@@ -24,7 +24,8 @@ TEST_CASE("login refused") {
           "check the password in --url-file or $AMQP_URL; 'guest' works only from localhost");
     CHECK(to_int(said.code) == 77);
     const auto too_long = of(errc::login_refused, "its initial_frame_max may be too small");
-    CHECK(too_long.problem == "mq1:5671 hung up at a login that may be too long for it");
+    CHECK(too_long.problem ==
+          "mq1:5671 closed the connection during the login; the credentials may be too long");
     CHECK(to_int(too_long.code) == 77);
 }
 
@@ -37,16 +38,15 @@ TEST_CASE("vhosts") {
     const auto refused =
         of(reply_code::not_allowed, "NOT_ALLOWED - access to vhost 'nov' refused for user 'app'");
     CHECK(refused.problem == "user 'app' may not use vhost 'nov'");
-    CHECK(refused.remedy ==
-          "give it rights, here all there are: rabbitmqctl set_permissions -p nov "
-          "app '.*' '.*' '.*'");
+    CHECK(refused.remedy == "to grant it all permissions: rabbitmqctl set_permissions -p nov "
+                            "app '.*' '.*' '.*'");
     CHECK(to_int(refused.code) == 77);
 }
 
 TEST_CASE("what does not exist") {
     const auto queue = of(reply_code::not_found, "NOT_FOUND - no queue 'it's mine' in vhost 'nov'");
     CHECK(queue.problem == "queue 'it's mine' does not exist");
-    CHECK(queue.remedy == "start a worker first, or create it: taskwire-producer --create "
+    CHECK(queue.remedy == "start a worker first, or create it: taskwire producer --create "
                           R"('it'\''s mine' </dev/null)");
     CHECK(of(reply_code::not_found, "no queue '-x'").remedy.ends_with("--create -- -x </dev/null"));
     CHECK(to_int(queue.code) == 78);
@@ -65,8 +65,9 @@ TEST_CASE("preconditions that failed") {
         of(reply_code::precondition_failed,
            "PRECONDITION_FAILED - inequivalent arg 'durable' for queue 'q' in vhost 'nov': "
            "received 'true' but current is 'false'");
-    CHECK(other.problem == "queue 'q' exists with other arguments: inequivalent arg 'durable' for "
-                           "queue 'q' in vhost 'nov': received 'true' but current is 'false'");
+    CHECK(other.problem ==
+          "queue 'q' exists with different arguments: inequivalent arg 'durable' for "
+          "queue 'q' in vhost 'nov': received 'true' but current is 'false'");
     CHECK(to_int(other.code) == 78);
     const auto late = of(reply_code::precondition_failed,
                          "PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out. "
@@ -77,7 +78,7 @@ TEST_CASE("preconditions that failed") {
     const auto large = of(reply_code::precondition_failed,
                           "PRECONDITION_FAILED - message size 20971520 is larger than configured "
                           "max size 16777216");
-    CHECK(large.problem == "a task is 20 MiB; the broker takes 16 MiB");
+    CHECK(large.problem == "a task is 20 MiB; the broker accepts 16 MiB");
     CHECK(to_int(large.code) == 1);
     CHECK(refused_size("message size 20971520 is larger than configured max size 16777216") ==
           20971520U);
@@ -131,7 +132,7 @@ TEST_CASE("permissions") {
 TEST_CASE("a 403 that is about no permission") {
     const auto exclusive =
         of(reply_code::access_refused, "ACCESS_REFUSED - queue 'q' in vhost '/' in exclusive use");
-    CHECK(exclusive.problem == "queue 'q' has a consumer that allows no other");
+    CHECK(exclusive.problem == "queue 'q' has an exclusive consumer");
     const auto reserved =
         of(reply_code::access_refused,
            "ACCESS_REFUSED - queue name 'amq.q' contains reserved prefix 'amq.*'");
@@ -165,16 +166,17 @@ TEST_CASE("no broker, no host, no answer") {
     CHECK(refused.remedy == "is it running? set --url or $AMQP_URL");
     CHECK(to_int(refused.code) == 69);
     const auto short_of_files = of(asio::error::no_descriptors);
-    CHECK(short_of_files.problem == "no socket for mq1:5671: too many open files?");
+    CHECK(short_of_files.problem ==
+          "cannot open a socket for mq1:5671; there may be too many open files");
     CHECK(to_int(short_of_files.code) == 75);
-    CHECK(of(asio::error::host_not_found).problem == "no host of the name in mq1:5671");
-    CHECK(of(asio::error::timed_out).problem == "no answer from mq1:5671 in time");
+    CHECK(of(asio::error::host_not_found).problem == "cannot resolve the host name in mq1:5671");
+    CHECK(of(asio::error::timed_out).problem == "timed out connecting to mq1:5671");
     CHECK(of(asio::error::eof).problem == "the connection to mq1:5671 was lost");
     CHECK(of(errc::connection_lost).problem == "the connection to mq1:5671 was lost");
     CHECK(of(errc::request_timed_out).problem == "the broker at mq1:5671 did not answer in time");
     CHECK(of(errc::handshake_timed_out).problem ==
           "mq1:5671 accepted the connection but does not answer");
-    CHECK(of(errc::bad_frame_end).problem == "what answers at mq1:5671 does not speak AMQP 0-9-1");
+    CHECK(of(errc::bad_frame_end).problem == "the server at mq1:5671 does not speak AMQP 0-9-1");
     CHECK(to_int(of(errc::heartbeat_missed).code) == 69);
 }
 
@@ -182,11 +184,11 @@ TEST_CASE("TLS") {
     const auto expired = of(errc::certificate_expired, "mq1:5671: CN=mq1, until yesterday");
     CHECK(expired.problem ==
           "the server's certificate has expired: mq1:5671: CN=mq1, until yesterday");
-    CHECK(expired.remedy == "it has to be renewed on the broker; or is the clock wrong here?");
+    CHECK(expired.remedy == "renew the broker's certificate, or check this machine's clock");
     CHECK(to_int(expired.code) == 69);
     CHECK(of(errc::tls_required, "it answers so").problem ==
           "the server speaks TLS only: mq1:5671");
-    CHECK(of(errc::tls_required).remedy == "write amqps:// in --url or $AMQP_URL");
+    CHECK(of(errc::tls_required).remedy == "use amqps:// in --url or $AMQP_URL");
     CHECK(of(errc::tls_not_spoken).remedy.find("amqp://") != std::string::npos);
     CHECK(to_int(of(errc::client_certificate_refused).code) == 77);
     CHECK(to_int(of(errc::tls_options_refused).code) == 78);
@@ -211,7 +213,7 @@ TEST_CASE("paused publishers") {
     CHECK(describe_blocked(true, "low on memory") ==
           "broker paused publishers: low on memory; waiting");
     CHECK(describe_blocked(true, "") == "broker paused publishers; waiting");
-    CHECK(describe_blocked(false, "") == "broker takes messages again");
+    CHECK(describe_blocked(false, "") == "the broker accepts messages again");
 }
 
 TEST_CASE("a policy for all queues of a queue, to paste") {

@@ -281,7 +281,7 @@ class BenchTest(unittest.TestCase):
             code, out, err = run.finish()
             self.assertEqual(code, 75, (mode, out, err))
             self.assertIn(mode[0] + ": 256 bytes", out)
-            self.assertIn("stopping; once more quits at once", err)
+            self.assertIn("stopping; a second signal exits immediately", err)
             self.assertFalse(exists(run.queue))
 
     def test_hangup_ignored_stays_ignored(self):
@@ -298,7 +298,7 @@ class BenchTest(unittest.TestCase):
         close_connections(run, 3)
         code, out, err = run.finish()
         self.assertEqual((code, out), (69, ""), err)
-        self.assertNotIn("is left at the broker", err)
+        self.assertNotIn("was not deleted", err)
         self.assertFalse(exists(run.queue))
 
     def test_nobody_there(self):
@@ -314,20 +314,20 @@ class BenchTest(unittest.TestCase):
         self.assertIn("login refused for user 'guest'", err)
         self.assertNotIn("hunter2", err)
         _, err = bench("drown", expect=64)
-        self.assertIn("'drown' is none of", err)
+        self.assertIn("'drown' is not one of", err)
 
     def test_a_user_who_may_not_declare(self):
         out, err = bench("both", "-u", url_of("nobody"), expect=77)
         self.assertEqual(out, "")
         self.assertIn("no configure permission for queue 'taskwire-bench-", err)
-        self.assertNotIn("is left at the broker", err)
+        self.assertNotIn("was not deleted", err)
 
     def test_a_queue_that_cannot_be_deleted_is_told(self):
         run = Running(self, "both", "-z", "1h", "-u", url_of("maker"))
         close_connections(run, 3, set_permissions("maker", "^$"))
         code, out, err = run.finish()
         self.assertEqual((code, out), (69, ""), err)
-        self.assertIn(f"queue '{run.queue}' is left at the broker", err)
+        self.assertIn(f"queue '{run.queue}' was not deleted", err)
         with channel() as on:
             on.queue_delete(run.queue)
 
@@ -343,7 +343,7 @@ class BenchTest(unittest.TestCase):
         code, out, err = counted.finish()
         self.assertEqual(code, 1, err)
         self.assertGreater(json.loads(out)["unknown"], 0)
-        self.assertIn("nothing was confirmed for 2.0s\n  is the broker short of memory", err)
+        self.assertIn("nothing was confirmed for 2.0s\n  the broker may have a memory", err)
         code, out, err = filling.finish()
         self.assertEqual((code, out), (1, ""), err)
         self.assertIn("nothing was confirmed for 2.0s", err)

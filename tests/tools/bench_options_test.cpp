@@ -76,17 +76,17 @@ TEST_CASE("PerfTest's letters mean what they mean there") {
 TEST_CASE("a command stands behind two dashes") {
     CHECK(parse({"exec", "-y", "2", "--", "sh", "-c", "exit 1"}).command ==
           strings{"sh", "-c", "exit 1"});
-    CHECK(failure_of({"both", "more"}) == "'more' is one too many; only exec has a COMMAND");
+    CHECK(failure_of({"both", "more"}) == "unexpected argument 'more'; only exec takes a COMMAND");
 }
 
 TEST_CASE("what makes no sense is refused") {
     CHECK(failure_of({}) == "a mode is missing: publish, consume, both, roundtrip or exec");
-    CHECK(failure_of({"drown"}) == "'drown' is none of publish, consume, both, roundtrip, exec");
-    CHECK(failure_of({"both", "--drown"}) == "there is no option '--drown'");
+    CHECK(failure_of({"drown"}) == "'drown' is not one of publish, consume, both, roundtrip, exec");
+    CHECK(failure_of({"both", "--drown"}) == "unknown option '--drown'");
     CHECK(failure_of({"both", "-x", "0"}).find("'0' is not a number from 1 to 1000") !=
           std::string::npos);
     CHECK(failure_of({"both", "-r", "1.5"}).find("not a number") != std::string::npos);
     CHECK(failure_of({"both", "-s", "8"}).find("24 to 128M") != std::string::npos);
     CHECK(failure_of({"both", "-z", "0"}).find("must not be 0") != std::string::npos);
-    CHECK(failure_of({"consume", "-r", "5"}).find("--rate is of no use") == 0);
+    CHECK(failure_of({"consume", "-r", "5"}).find("--rate does not apply") == 0);
 }

@@ -20,10 +20,11 @@ TEST_CASE("what becomes of a failed task is told with its cause") {
             {.kind = what, .task_id = "7", .error = "exit status 3", .count = 2, .time = 9s});
     };
     CHECK(about(kind::retried) == "task 7 failed: exit status 3; attempt 2 in 9.0s");
-    CHECK(about(kind::kept) == "task 7 failed: exit status 3; kept in mails.failed");
+    CHECK(about(kind::kept) == "task 7 failed: exit status 3; moved to mails.failed");
     CHECK(about(kind::dropped) == "task 7 failed: exit status 3; dropped");
-    CHECK(about(kind::not_kept) ==
-          "task 7 failed: exit status 3; no copy of it could be kept, so it goes back");
+    CHECK(
+        about(kind::not_kept) ==
+        "task 7 failed: exit status 3; it could not be moved to another queue, so it is requeued");
 }
 
 TEST_CASE("actions are described in words") {
@@ -35,9 +36,10 @@ TEST_CASE("actions are described in words") {
 }
 
 TEST_CASE("the breaker's messages name the queue if there are several") {
-    CHECK(text_of({.kind = kind::breaker_closed}) == "a task has succeeded: taking tasks again");
+    CHECK(text_of({.kind = kind::breaker_closed}) ==
+          "a task has succeeded: the circuit breaker is closed; taking tasks again");
     CHECK(describe({.kind = kind::breaker_closed}, {"", 30min, "mails"}).text ==
-          "a task has succeeded: taking tasks from 'mails' again");
+          "a task has succeeded: the circuit breaker is closed; taking tasks from 'mails' again");
 }
 
 TEST_CASE("every event but those that the worker tells itself has a line") {

@@ -129,7 +129,7 @@ TEST_SUITE("failed result") {
         result.waiting = 2;
         const auto hints = render_hints(result, options);
         REQUIRE(hints.size() == 7);
-        CHECK(hints[0] == "skipped 1 task of queue '-a'; see: taskwire-worker failed "
+        CHECK(hints[0] == "skipped 1 task of queue '-a'; see: taskwire failed "
                           "--failed-queue=mails.failed -- -a");
         CHECK(hints[5] == "skipped 7 tasks of other queues");
         CHECK(hints[6] == "2 tasks of 'mails' are still waiting for a retry or a delayed start");

@@ -53,8 +53,8 @@ TEST_SUITE("failed options") {
 
     TEST_CASE("all tasks are meant only if that is said") {
         CHECK(parse({"mails", "rm", "all"}).ids.empty());
-        CHECK(complaint({"mails", "rm"}) == "which tasks? give their IDs, or: all");
-        CHECK(complaint({"mails", "rm", "--exit", "3"}) == "which tasks? give their IDs, or: all");
+        CHECK(complaint({"mails", "rm"}) == "give the IDs of the tasks, or 'all'");
+        CHECK(complaint({"mails", "rm", "--exit", "3"}) == "give the IDs of the tasks, or 'all'");
     }
 
     TEST_CASE("the worker's settings count, and those that it has alone do not disturb") {
@@ -72,9 +72,9 @@ TEST_SUITE("failed options") {
 
     TEST_CASE("what is wrong") {
         CHECK(complaint({}) == "QUEUE is missing");
-        CHECK(complaint({"mails", "delete", "x"}) == "'delete' is none of ls, show, retry, rm");
+        CHECK(complaint({"mails", "delete", "x"}) == "'delete' is not one of ls, show, retry, rm");
         CHECK(complaint({"mails", "show"}) == "show takes one ID");
-        CHECK(complaint({"mails", "ls", "x"}) == "ls takes no ID; show does");
+        CHECK(complaint({"mails", "ls", "x"}) == "ls takes no ID; use show for one task");
         CHECK(complaint({"mails", "--exit", "256"}).ends_with("from 0 to 255"));
         CHECK(complaint({"mails", "--error", "("}).find("regular expression") != std::string::npos);
     }

@@ -44,7 +44,8 @@ TEST_SUITE("failed selection") {
 
     TEST_CASE("what is no pattern") {
         selection which;
-        CHECK(parse_pattern("a(b", which.error).starts_with("'a(b' is no regular expression: "));
+        CHECK(parse_pattern("a(b", which.error)
+                  .starts_with("'a(b' is not a valid regular expression: "));
         CHECK(which.is_everything());
     }
 

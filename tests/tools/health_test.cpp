@@ -65,7 +65,7 @@ TEST_CASE("a queue is judged by what lasts") {
         return queue.problem(begin + 10s);
     };
     SUBCASE("the broker has dropped the consumer") {
-        CHECK(after({0, 0}, {true}, {true}) == "knows of no consumer");
+        CHECK(after({0, 0}, {true}, {true}) == "reports no consumers");
     }
     SUBCASE("the worker rests") {
         CHECK(after({5, 0}, {}, {}).empty());

@@ -227,7 +227,7 @@ class Hostile(unittest.TestCase):
             channel, DELIVER, short(b"c") + struct.pack(">QB", 1, 0) + short(b"") + short(b"q")) + frame(
                 2, channel, struct.pack(">HHQH", 60, 0, 0, 0x2000) + struct.pack(">I", len(deep)) + deep)]}
         ending = self.judge(Ending([WORKER, "--once", "q", "--", "true"], Server(said)), 1)
-        self.assertIn("nested too deeply; kept in q.failed", ending.errors)
+        self.assertIn("nested too deeply; moved to q.failed", ending.errors)
 
     def test_deliveries_that_never_stop_cost_no_more_than_their_limit(self):
         def flood(channel):

@@ -12,7 +12,7 @@ TEST_CASE("numbers of the command line") {
     CHECK(parse_number("65536", {1, 65'535}, out) == "'65536' is not a number from 1 to 65535");
     for (const char* text : {"", "0", "-1", "+1", "1.5", "1x", " 1", "99999999999999999999"}) {
         CAPTURE(text);
-        CHECK(parse_number(text, {}, out).ends_with("is not a number from 1 on"));
+        CHECK(parse_number(text, {}, out).ends_with("is not a number of at least 1"));
     }
     CHECK(out == 7);
     CHECK(parse_number("65535", {1, 65'535}, out).empty());

@@ -120,7 +120,7 @@ std::string complaint(const tool& which, const strings& arguments) {
 
 } // namespace
 
-TEST_CASE("no option of any tool takes a value that nobody means") {
+TEST_CASE("unknown option of any tool takes a value that nobody means") {
     const scoped_environment url("AMQP_URL", "amqps://127.0.0.1:1/");
     int option_count = 0;
     int refused = 0;

@@ -132,7 +132,7 @@ class ProducerTest(unittest.TestCase):
         self.channel.queue_declare(f"{self.queue}.retry.1000", durable=True)
         done = producer("--delay", "5s", self.queue, "task")
         self.assertEqual(done.code, 78, done.stderr)
-        self.assertIn(f"queue '{self.queue}.retry.1000' exists with other arguments", done.stderr)
+        self.assertIn(f"queue '{self.queue}.retry.1000' exists with different arguments", done.stderr)
 
     def test_a_hundred_thousand_lines(self):
         done = producer("--create", self.queue, stdin=lines_of(100000))
@@ -233,7 +233,7 @@ class ProducerTest(unittest.TestCase):
         self.assertEqual(done.stdout, b"78\nprecious\n")
         self.assertEqual(done.stderr.decode(),
                          f"taskwire-producer: queue '{self.queue}' does not exist\n"
-                         "  start a worker first, or create it: taskwire-producer --create "
+                         "  start a worker first, or create it: taskwire producer --create "
                          f"{self.queue} </dev/null\n")
 
     def test_the_advised_command_works_whatever_the_name(self):
@@ -328,8 +328,8 @@ class ProducerTest(unittest.TestCase):
         self.addCleanup(os.remove, path)
         self.assertEqual(done.code, 1)
         self.assertRegex(done.last, r"^2 confirmed, 0 returned, 2 nacked, 0 unknown in ")
-        self.assertIn("task 3 (line 3): the broker could not take it; is the queue full, or its node "
-                      "down?", done.stderr)
+        self.assertIn("task 3 (line 3): the broker nacked it; the queue may be full, or its node "
+                      "may be down", done.stderr)
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"c\nd\n")
         done = producer("--rejects", path, "--stop-on-error", "-W", "1", self.queue, "e", "f", "g")
@@ -379,7 +379,7 @@ class ProducerTest(unittest.TestCase):
         done = producer(*arguments, stdin=b"taken\nb\n\nc\nd\n")
         self.assertEqual(done.code, 75, done.stderr)
         self.assertIn(f"stopped; 2 tasks that had been read can be found in {path}; "
-                      "what follows line 5 was not read\n", done.stderr)
+                      "the input after line 5 was not read\n", done.stderr)
         self.assertRegex(done.last, r"^1 confirmed, 0 returned, 1 nacked, 0 unknown, 2 not sent in ")
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"b\nc\nd\n")
@@ -403,7 +403,7 @@ class ProducerTest(unittest.TestCase):
         process.wait(timeout=60)  # before its input ends, which would end the task
         done = Done(process, b"", process.communicate()[1])
         self.assertEqual(done.code, 75)
-        self.assertIn("stopped after line 1; what follows was not sent", done.stderr)
+        self.assertIn("stopped after line 1; the rest was not sent", done.stderr)
         with open(path, "rb") as rejects:
             self.assertEqual(rejects.read(), b"123456\n")
 
@@ -485,8 +485,8 @@ class ProducerTest(unittest.TestCase):
         process.send_signal(signal.SIGTERM)
         process.wait(timeout=20)
         said = process.stderr.read().decode()
-        self.assertIn("cannot write to stdout: nobody reads it", said)
-        self.assertIn("cannot write to the file of --rejects: nobody reads it", said)
+        self.assertIn("cannot write to stdout: it is not being read", said)
+        self.assertIn("cannot write to the --rejects file: it is not being read", said)
 
     def test_rejects_never_overwrite_the_input(self):
         self.declare()
@@ -497,7 +497,7 @@ class ProducerTest(unittest.TestCase):
                 done = subprocess.run([PRODUCER, "-u", URL, "--rejects", same, self.queue, *arguments],
                                       stdin=stdin, capture_output=True, timeout=60)
                 self.assertEqual(done.returncode, 64, done.stderr)
-                self.assertIn(b"is the input, too", done.stderr)
+                self.assertIn(b"is also the input", done.stderr)
                 with open(path, encoding="ascii") as file:
                     self.assertEqual(file.read(), "precious\n")
 
@@ -561,7 +561,7 @@ class ProducerTest(unittest.TestCase):
         os.close(terminal)
         os.close(main_end)
         self.assertEqual(done.returncode, 64)
-        self.assertTrue(done.stderr.startswith(b"usage: taskwire-producer [OPTIONS] QUEUE BODY..."))
+        self.assertIn(b"give a BODY, or pipe tasks to stdin", done.stderr)
         self.assertEqual(producer().code, 64)
 
     @needs_terminal

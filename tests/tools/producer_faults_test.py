@@ -107,7 +107,7 @@ class FaultsTest(unittest.TestCase):
         running = self.hung_with_ten_tasks()
         try:
             running.process.send_signal(signal.SIGTERM)
-            running.says("waiting for 10 tasks to be confirmed; once more quits at once")
+            running.says("waiting for 10 tasks to be confirmed; a second signal exits immediately")
             running.process.send_signal(signal.SIGINT)
             code, last = running.end()
         finally:
@@ -145,7 +145,7 @@ class FaultsTest(unittest.TestCase):
             broker("kill")
             code, last = running.end()
             self.assertEqual(code, 75)
-            self.assertIn("; 10 tasks unconfirmed\n  it is safe to run it again", running.said)
+            self.assertIn("; 10 tasks unconfirmed\n  you can run the command again", running.said)
             self.assertRegex(last, r"^1 confirmed, 0 returned, 0 nacked, 10 unknown in ")
             self.assertEqual(self.rejects.read_bytes().count(b"\n"), 10)
         finally:
@@ -177,7 +177,7 @@ class FaultsTest(unittest.TestCase):
         self.assertEqual(code, 0, running.said)
         self.assertRegex(last, r"^2011 confirmed, 0 returned, 0 nacked, 0 unknown in ")
         self.assertEqual(running.said.count("connection lost: "), 1)
-        self.assertEqual(running.said.count("back after "), 1)
+        self.assertEqual(running.said.count("reconnected after "), 1)
         found = self.messages()
         wanted = {b"first", *[b"task %d" % i for i in range(10)], *[b"later %d" % i for i in range(2000)]}
         self.assertEqual({body for _, body in found}, wanted)
@@ -271,7 +271,7 @@ class FaultsTest(unittest.TestCase):
             running.stdin.write(b"two\n")
         finally:
             broker("ctl", "-q", "set_vm_memory_high_watermark", "0.4")
-        running.says("broker takes messages again")
+        running.says("the broker accepts messages again")
         code, last = running.end()
         self.assertEqual(code, 0)
         self.assertRegex(last, r"^2 confirmed, 0 returned, 0 nacked, 0 unknown in ")
@@ -284,7 +284,7 @@ class FaultsTest(unittest.TestCase):
         running.stdin.write(b"two\n")
         broker("kill")
         broker("resume")
-        running.says("back after ")
+        running.says("reconnected after ")
         code, last = running.end()
         self.assertEqual(code, 0, running.said)
         self.assertRegex(last, r"^2 confirmed, 0 returned, 0 nacked, 0 unknown in ")
@@ -295,7 +295,7 @@ class FaultsTest(unittest.TestCase):
         running.stdin.write(b"small\n" + large + b"small, too\n" * 5000)
         code, last = running.end()
         self.assertEqual(code, 1)
-        self.assertIn("task 2 (line 2): a task is 2 KiB; the broker takes 1 KiB\n"
+        self.assertIn("task 2 (line 2): a task is 2 KiB; the broker accepts 1 KiB\n"
                       "  raise max_message_size on the broker", running.said)
         self.assertRegex(last, r"^5001 confirmed, .*1 refused here in ")
         self.assertEqual(self.rejects.read_bytes(), large)

@@ -68,7 +68,7 @@ TEST_CASE("an exchange takes the queue's place") {
     CHECK(standard.bodies == strings{"body"});
     CHECK(failure_of({"-r", "k", "q"}) == "--routing-key needs --exchange");
     CHECK(failure_of({"-e", "ex", "--create"}) ==
-          "--create makes a QUEUE; with --exchange there is none");
+          "--create needs a QUEUE, so it cannot be combined with --exchange");
 }
 
 TEST_CASE("defaults are safe") {
@@ -90,7 +90,7 @@ TEST_CASE("a task is delayed by a time or until one") {
     const std::chrono::system_clock::time_point evening{std::chrono::seconds(1'798'135'200)};
     CHECK(parse({"q", "--at", "2026-12-24T18:00Z"}).begin_at == evening);
     CHECK(parse({"q", "--at", "2016-01-01T00:00Z"}).shared.warnings ==
-          strings{"--at is in the past: the tasks may begin at once"});
+          strings{"--at is in the past: the tasks can start immediately"});
     CHECK(failure_of({"q", "--at", "9999-12-31T00:00Z"}) ==
           "--at: '9999-12-31T00:00Z' is more than a hundred years away");
     CHECK(failure_of({"q", "--at", "soon"}) ==
@@ -98,11 +98,12 @@ TEST_CASE("a task is delayed by a time or until one") {
     CHECK(failure_of({"q", "--delay", "1s", "--at", "2026-12-24T18:00Z"}) ==
           "give either --delay or --at");
     CHECK(failure_of({"-e", "ex", "--delay", "1s"}) ==
-          "--delay needs a QUEUE; there is none with --exchange");
+          "--delay needs a QUEUE, so it cannot be combined with --exchange");
     CHECK(failure_of({"q", "--at", "2026-12-24T18:00Z", "--ttl", "1h"}) ==
-          "--at and --ttl exclude each other: a task that has waited keeps no --ttl");
+          "--at and --ttl cannot be combined, because a delayed task loses its ttl");
     CHECK(failure_of({"q", "--delay", "1s", "--cc", "other"}) ==
-          "--delay delays the task for QUEUE only; --cc and --bcc would get it at once");
+          "--delay delays the task for QUEUE only; the queues of --cc and --bcc would get it "
+          "immediately");
     CHECK(failure_of({std::string(241, 'q'), "--delay", "1s"}).find("AMQP allows 255") !=
           std::string::npos);
 }
@@ -177,37 +178,38 @@ TEST_CASE("every option reaches its place") {
 }
 
 TEST_CASE("usage errors") {
-    CHECK(failure_of({}) == "QUEUE is missing; see --help");
+    CHECK(failure_of({}) == "QUEUE is missing");
     CHECK(failure_of({""}) == "QUEUE must not be empty");
     CHECK(failure_of({std::string(256, 'q')}) == "QUEUE must not be longer than 255 bytes");
-    CHECK(failure_of({"jobs\r"}) == "QUEUE must not hold a control character (\\r, which ends the "
-                                    "lines of Windows files)");
+    CHECK(failure_of({"jobs\r"}) ==
+          "QUEUE must not contain a control character (\\r, which ends the "
+          "lines of Windows files)");
     CHECK(failure_of({"\xef\xbb\xbfjobs"}) ==
-          "QUEUE must not hold a byte order mark, which is invisible");
-    CHECK(failure_of({"gr\xfcn"}) == "QUEUE must be text in UTF-8");
+          "QUEUE must not contain a byte order mark (BOM), which is invisible");
+    CHECK(failure_of({"gr\xfcn"}) == "QUEUE must be valid UTF-8");
     CHECK(failure_of({"q", "--nope"}) ==
-          "there is no option '--nope'; put -- before a QUEUE or BODY that begins with '-'");
+          "unknown option '--nope'; put -- before a QUEUE or BODY that starts with '-'");
     CHECK(failure_of({"q", "-5"}) ==
-          "there is no option '-5'; put -- before a QUEUE or BODY that begins with '-'");
+          "unknown option '-5'; put -- before a QUEUE or BODY that starts with '-'");
     CHECK(failure_of({"q", "-0", "-w"}) ==
-          "only one of --lines, --null, --delimiter and --whole makes sense");
+          "give only one of --lines, --null, --delimiter and --whole");
     CHECK(failure_of({"q", "-d", ""}) == "--delimiter must not be empty");
     CHECK(failure_of({"q", "-H", "novalue"}) ==
           "--header: 'novalue' is not of the form NAME=VALUE");
     CHECK(failure_of({"q", "-H", "CC=a"}) ==
-          "--header: the broker takes CC as a list only; use --cc");
+          "--header: the broker accepts CC only as a list; use --cc");
     CHECK(failure_of({"q", "-H", "BCC=a"}) ==
-          "--header: the broker takes BCC as a list only; use --bcc");
+          "--header: the broker accepts BCC only as a list; use --bcc");
     CHECK(failure_of({"q", "--priority", "256"}) ==
           "--priority: '256' is not a number from 0 to 255");
-    CHECK(failure_of({"q", "--ttl", "0"}) == "--ttl: 0 drops a task at once, unless a worker "
-                                             "waits; without --ttl it never expires");
+    CHECK(failure_of({"q", "--ttl", "0"}) == "--ttl: 0 would drop each task immediately unless a "
+                                             "worker is idle; for no expiry, omit --ttl");
     CHECK(failure_of({"q", "--window", "0"}) ==
           "--window: '0' is not N or N,SIZE with N at least 1");
-    CHECK(failure_of({"q", "--confirm-timeout", "0"}) == "--confirm-timeout: it must not be 0");
+    CHECK(failure_of({"q", "--confirm-timeout", "0"}) == "--confirm-timeout: must not be 0");
     CHECK(failure_of({"q", "--stop-on-error", "--max-errors", "2"}) ==
           "give either --stop-on-error or --max-errors");
-    CHECK(failure_of({"q", "--id", "random"}) == "--id: 'random' is none of uuid, sha256, line");
+    CHECK(failure_of({"q", "--id", "random"}) == "--id: 'random' is not one of uuid, sha256, line");
     CHECK(failure_of({"q", "--type", std::string(256, 't')}) ==
           "--type must not be longer than 255 bytes");
 }
@@ -217,13 +219,14 @@ TEST_CASE("a queue is created only with a name that leaves room for its other qu
     CHECK(parse({"--create", longest}).queue == longest);
     CHECK(parse({longest + "q"}).queue == longest + "q");
     CHECK(failure_of({"--create", longest + "q"}) ==
-          "QUEUE has 213 bytes, and the names of its other queues need up to 43 more; AMQP allows "
+          "QUEUE has 213 bytes, and the names of its retry and lease queues need up to 43 more; "
+          "AMQP allows "
           "255");
 }
 
 TEST_CASE("--rejects refuses what it could not give back") {
     CHECK(failure_of({"q", "--rejects", "f", "a", "b\nc"}) ==
-          "--rejects holds a BODY that is empty or has line breaks only with --null --keep-empty");
+          "--rejects needs --null --keep-empty to save a BODY that is empty or has line breaks");
     CHECK(parse({"q", "--rejects", "f", "-0", "--keep-empty", "b\nc", ""}).bodies.size() == 2);
     CHECK(parse({"q", "b\nc"}).bodies.size() == 1);
     CHECK(parse({"q", "--rejects", "f", "--whole"}).bodies.empty());
@@ -261,7 +264,7 @@ TEST_CASE("help fits a terminal, shows examples first and names what works only"
         CHECK(line.size() <= 100);
         CHECK((line.empty() || line.back() != ' '));
     }
-    CHECK(help->find("examples:") < help->find("--lines"));
+    CHECK(help->find("Examples:") < help->find("--lines"));
     for (const char* later : {"--journal", "--rate", "--max-backlog", "--log-format"})
         CHECK(help->find(later) == std::string::npos);
     CHECK(parse_producer_options({"--version"}, ignored) == "taskwire " TASKWIRE_VERSION "\n");

@@ -12,12 +12,13 @@
 #include <string>
 #include <vector>
 
+using taskwire::tools::invocation;
 using taskwire::tools::run_program;
 
 namespace {
 
 /// How many of the descriptors 0 to 2 are /dev/null.
-int count_null_devices(const std::vector<std::string>& /*arguments*/) {
+int count_null_devices(const invocation& /*call*/) {
     struct stat null{};
     ::stat("/dev/null", &null);
     int count = 0;
@@ -28,8 +29,8 @@ int count_null_devices(const std::vector<std::string>& /*arguments*/) {
     return count;
 }
 
-int fail(const std::vector<std::string>& arguments) {
-    throw taskwire::tools::usage_error("wrong", {arguments.front(), {"--", "-q"}});
+int fail(const invocation& call) {
+    throw taskwire::tools::usage_error("wrong", {call.arguments.front(), {"--", "-q"}});
 }
 
 /// What a tool prints on stderr when it is run with these arguments, of which the first is wrong.
@@ -40,11 +41,11 @@ std::string complaint(std::vector<std::string> arguments) {
     REQUIRE(pid >= 0);
     if (pid == 0) {
         ::dup2(ends[1], STDERR_FILENO);
-        std::string name = "tool";
-        std::vector<char*> pointers{name.data()};
+        std::vector<char*> pointers;
+        pointers.reserve(arguments.size());
         for (std::string& each : arguments)
             pointers.push_back(each.data());
-        ::_exit(run_program("tool", static_cast<int>(pointers.size()), pointers.data(), fail));
+        ::_exit(run_program({"tool", "tool"}, pointers, fail));
     }
     ::close(ends[1]);
     std::string text(1'000, ' ');
@@ -60,7 +61,7 @@ std::string complaint(std::vector<std::string> arguments) {
 } // namespace
 
 TEST_CASE("a corrected command is shown, to be pasted, if it can hold no secret") {
-    const std::string no_advice = "tool: wrong\n  tool --help tells more\n";
+    const std::string no_advice = "tool: wrong\n  see 'tool --help'\n";
     CHECK(complaint({"-q", "body", "a-1.txt"}) == "tool: wrong\n  tool -- -q body a-1.txt\n");
     CHECK(complaint({"-q", "a b"}) == no_advice);
     CHECK(complaint({"-q", "-uamqp://app:secret@host"}) == no_advice);
@@ -74,9 +75,7 @@ TEST_CASE("descriptors that are closed at the start are no file of ours") {
     if (pid == 0) {
         for (int descriptor = 0; descriptor < 3; ++descriptor)
             ::close(descriptor);
-        char name[] = "tool";
-        char* arguments[] = {name, nullptr};
-        ::_exit(run_program("tool", 1, arguments, count_null_devices));
+        ::_exit(run_program({"tool", "tool"}, {}, count_null_devices));
     }
     int status = 0;
     REQUIRE(::waitpid(pid, &status, 0) == pid);

@@ -102,7 +102,7 @@ TEST_CASE("forwarded lines are dropped whole, and counted, if nobody reads until
     for (; taken.starts_with(half + half + "\n"); ++kept)
         taken.erase(0, 1'001);
     CHECK(taken ==
-          "[" + std::to_string(3'000 - kept) + " lines left out: nobody read them in time]\n");
+          "[" + std::to_string(3'000 - kept) + " lines dropped: they were not read in time]\n");
 }
 
 TEST_CASE("the line goes away with its object") {
@@ -139,7 +139,7 @@ TEST_CASE("what nobody reads is kept up to a bound, and then counted") {
             taken += more;
         CHECK(taken.size() >= 4096); // the pipe is full
         // A reader that comes back gets the kept lines, and the number of those left out.
-        while (taken.find("lines left out") == std::string::npos) {
+        while (taken.find("lines dropped") == std::string::npos) {
             line.print("now\n");
             for (std::string more = out.taken(); !more.empty(); more = out.taken())
                 taken += more;

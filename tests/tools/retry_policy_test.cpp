@@ -124,7 +124,7 @@ TEST_SUITE("delays") {
             CHECK_FALSE(parse_retry_delays(text, rules.delays).empty());
         }
         CHECK(parse_retry_delays("50h,1200h", rules.delays) ==
-              "'1200h' is longer than a broker can wait, which is 49d17h");
+              "'1200h' is longer than the broker's maximum delay of 49d17h");
         CHECK(rules.delays.times == retry_delays{}.times);
     }
 }

@@ -35,7 +35,7 @@ bool tells(const std::string& text, const std::string& password) {
 std::string output_for(std::vector<std::string> arguments) {
     try {
         shared_options options;
-        command_table table{.section = "producer"};
+        command_table table{.name = "producer", .section = "producer"};
         add_shared_options(table, options, {reconnect_choice{}});
         const command_line line = parse_command_line(table, std::move(arguments), options.warnings);
         for (const std::string& operand : line.operands)

@@ -17,7 +17,7 @@ namespace {
 /// The shared options as a tool without others would parse them.
 shared_options parse(std::vector<std::string> arguments) {
     shared_options result;
-    command_table table{.section = "producer"};
+    command_table table{.name = "producer", .section = "producer"};
     add_shared_options(table, result, {reconnect_choice{}});
     parse_command_line(table, std::move(arguments), result.warnings);
     check(result);
@@ -94,8 +94,7 @@ TEST_CASE("several hosts have one login and one vhost") {
     CHECK(shared.protocol.virtual_host == "v");
     for (const char* other : {"amqp://x:p@b/v", "amqp://u:x@b/v", "amqp://u:p@b/x", "amqp://b/"})
         CHECK(failure_of({"-u", "amqp://u:p@a/v", "-u", other}) ==
-              "--url: these URLs differ in user, password or vhost; the hosts of one connection "
-              "share them");
+              "--url: these URLs differ in user, password or vhost; all must have the same");
 }
 
 TEST_CASE("the flag, the URL and the default of the heartbeat, in this order") {
@@ -106,7 +105,7 @@ TEST_CASE("the flag, the URL and the default of the heartbeat, in this order") {
         9);
     CHECK(resolved({"--heartbeat", "0"}).protocol.heartbeat.count() == 0);
     CHECK(failure_of({"--heartbeat", "500ms"}) ==
-          "--heartbeat: whole seconds are needed, at most 65535s");
+          "--heartbeat: must be whole seconds, at most 65535s");
     CHECK(resolved({"--connect-timeout", "250ms"}).connect_timeout.count() == 250);
     CHECK(resolved({}).protocol.connection_name == "test");
 }
@@ -142,14 +141,14 @@ TEST_CASE("a configuration file as others write it") {
     CHECK(options.cert == "a#b");
     REQUIRE(options.warnings.size() == 1); // `;c` may belong to the name
     CHECK(options.warnings[0] == config.path() +
-                                     ":9: the value of 'cert' ends before ';', which begins a "
-                                     "comment; quotes around the value keep it whole");
+                                     ":9: the value of 'cert' ends at ';', which starts a "
+                                     "comment; quote the value to keep all of it");
 }
 
 TEST_CASE("a comment that may belong to a value is told, unless quotes say what is meant") {
     const auto warnings_about = [](const std::string& line) {
         std::string text;
-        command_table table{.section = "producer"};
+        command_table table{.name = "producer", .section = "producer"};
         shared_options options;
         table.groups = {{"Messages", {{"--header", takes::text("K=V", text), ""}}}};
         add_shared_options(table, options, {});
@@ -179,18 +178,18 @@ TEST_CASE("sections of other programs are left out, with a warning") {
     const shared_options options = parse({"--config", config.path()});
     CHECK(options.color == color_choice::never);
     REQUIRE(options.warnings.size() == 1);
-    CHECK(options.warnings[0] == config.path() + ":1: this section is left out; those of the tools "
+    CHECK(options.warnings[0] == config.path() + ":1: ignoring this section; the valid ones "
                                                  "are [producer], [worker] and [bench]");
 }
 
 TEST_CASE("a configuration file that is wrong says where, and shows no URL") {
     const std::pair<const char*, const char*> wrong[] = {
-        {"config = other\n", "a configuration file cannot name another"},
+        {"config = other\n", "a configuration file cannot include another one"},
         {"color = 'never\n", "the closing quote is missing"},
         {"color = 'never'more\n", "only a comment may follow the closing quote"},
-        {"amqp://app:secret@h/?x=y\n", "this is no `option = value` line"},
-        {"help\n", "there is no option 'help'"},
-        {"Colour = never\n", "there is no option 'colour'; did you mean color?"},
+        {"amqp://app:secret@h/?x=y\n", "expected a line of the form `option = value`"},
+        {"help\n", "unknown option 'help'"},
+        {"Colour = never\n", "unknown option 'colour'; did you mean color?"},
         {"key =\n", "--key must not be empty"},
     };
     for (const auto& [text, problem] : wrong) {
@@ -205,16 +204,16 @@ TEST_CASE("an option given hides those that it excludes in weaker sources") {
     CHECK(options.create);
     CHECK_FALSE(options.must_exist);
     CHECK(failure_of({"--create", "--must-exist"}) ==
-          "--create and --must-exist exclude each other");
+          "--create and --must-exist cannot be combined");
 }
 
 TEST_CASE("a bad value tells where it stands") {
     const scoped_environment bad("TASKWIRE_QUEUE_TYPE", "lazy");
     CHECK(failure_of({}) ==
-          "$TASKWIRE_QUEUE_TYPE: --queue-type: 'lazy' is none of quorum, classic");
+          "$TASKWIRE_QUEUE_TYPE: --queue-type: 'lazy' is not one of quorum, classic");
     const temporary_file config("heartbeat = 1s\nheart-beat = 2s\n");
     CHECK(failure_of({"--queue-type", "classic", "--config", config.path()}) ==
-          config.path() + ":2: there is no option 'heart-beat'; did you mean heartbeat?");
+          config.path() + ":2: unknown option 'heart-beat'; did you mean heartbeat?");
     CHECK(failure_of({"--queue-type", "classic", "--config", "/nonexistent/file"}) ==
           "--config: cannot read /nonexistent/file: No such file or directory");
     CHECK(failure_of({"--queue-type", "classic", "--config", "/"}) ==
@@ -264,9 +263,8 @@ TEST_CASE("TLS is not given up silently") {
     }
     CHECK(resolved({"-u", "amqps://h/?verify=verify_none"}).tls.insecure_no_verification);
     CHECK(failure_of({"-u", "amqp://h/", "--cacert", ca.path()}) ==
-          "--cacert is of use with an amqps:// URL only");
-    CHECK(failure_of({"-u", "amqp://h/", "--insecure"}) ==
-          "--insecure is of use with an amqps:// URL only");
+          "--cacert needs an amqps:// URL");
+    CHECK(failure_of({"-u", "amqp://h/", "--insecure"}) == "--insecure needs an amqps:// URL");
     CHECK(failure_of({"-u", "amqps://h/", "--cert", "/nowhere/it.pem"}) ==
           "--cert: cannot read /nowhere/it.pem: No such file or directory");
 }
@@ -291,11 +289,12 @@ TEST_CASE("how long to go on without a connection") {
 
 TEST_CASE("the help tells the default that the variable holds") {
     std::chrono::milliseconds time = std::chrono::minutes{7};
-    CHECK(option{"--wait", takes::time(time), "so long ({default})"}.help() == "so long (7m)");
+    CHECK(option{"--wait", takes::time(time), "So long"}.long_help() == "So long (default: 7m)");
     int speed = 2;
-    const option_value choice = takes::one_of("HOW", speed, {{"slow", 1}, {"fast", 2}});
-    CHECK(option{"--go", choice, "slow or fast"}.help() == "slow or fast (default)");
-    CHECK(option{"--go", choice, "slow, fast (loud)"}.help() == "slow, fast (default: loud)");
+    const option choice{"--go", takes::one_of("HOW", speed, {{"slow", 1}, {"fast", 2}}), "Speed",
+                        "HOW is slow or fast."};
+    CHECK(choice.short_help() == "Speed (default: fast)");
+    CHECK(choice.long_help() == "Speed (default: fast). HOW is slow or fast.");
 }
 
 TEST_CASE("an empty variable of the environment is not set") {

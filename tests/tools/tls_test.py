@@ -61,14 +61,14 @@ class Tls(unittest.TestCase):
                                TASKWIRE_KEY_PASSPHRASE="let me in")
         self.assertEqual(out, "a task[]\n")
         said = self.produce(*options, url=url, expect=78, TASKWIRE_KEY_PASSPHRASE="s3cret")
-        self.assertIn("or it needs another passphrase", said)
+        self.assertIn("wrong passphrase, or", said)
         self.assertIn("\n  check --cacert, --cert, --key and $TASKWIRE_KEY_PASSPHRASE\n", said)
         self.assertNotIn("s3cret", said)
 
     def test_nobody_is_trusted_by_accident(self):
         said = self.produce(expect=69)
-        self.assertIn("the server's certificate comes from nobody that we trust: 127.0.0.1:", said)
-        self.assertIn("\n  if you know who issued it, give that certificate with --cacert\n", said)
+        self.assertIn("the server's certificate was not issued by a trusted authority: 127.0.0.1:", said)
+        self.assertIn("\n  if you trust its issuer, pass the CA certificate with --cacert\n", said)
         self.produce("--cacert", certificate("other-ca.pem"), expect=69)
 
     def test_insecure_says_so(self):
@@ -79,17 +79,17 @@ class Tls(unittest.TestCase):
     def test_the_wrong_kind_of_port(self):
         said = self.produce(url=self.url.replace("amqps:", "amqp:"), expect=69)
         self.assertIn("the server speaks TLS only: 127.0.0.1:", said)
-        self.assertIn("\n  write amqps:// in --url or $AMQP_URL\n", said)
+        self.assertIn("\n  use amqps:// in --url or $AMQP_URL\n", said)
         said = self.produce(url=self.plain.replace("amqp:", "amqps:"), expect=69)
         self.assertIn("the server does not speak TLS: 127.0.0.1:", said)
-        self.assertIn("\n  write amqp:// for a port without TLS", said)
+        self.assertIn("\n  use amqp:// for a port without TLS", said)
 
     def test_a_certificate_that_the_broker_does_not_know(self):
         said = self.produce("--cacert", certificate("ca.pem"), "--cert",
                             certificate("client-stranger.pem"), "--key",
                             certificate("client-stranger.key"), expect=77)
-        self.assertIn("the server wants another client certificate: 127.0.0.1:", said)
-        self.assertIn("\n  give --cert and --key; the broker has to know who issued it\n", said)
+        self.assertIn("the server requires a valid client certificate: 127.0.0.1:", said)
+        self.assertIn("\n  give --cert and --key, issued by a CA that the broker trusts\n", said)
 
     def test_files_that_are_not_there(self):
         said = self.produce("--cacert", "/nowhere/ca.pem", expect=66)

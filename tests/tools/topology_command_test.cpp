@@ -48,7 +48,7 @@ TEST_CASE("topology: the command line") {
     CHECK(parse({"mails", "--prune", "--retry", "5s"}).what == action::prune);
     CHECK_FALSE(parse({"mails", "--prune"}).is_confirmed);
     CHECK(failure_of({}) == "QUEUE is missing");
-    CHECK(failure_of({"a", "b"}) == "'b' is one too many; topology takes one QUEUE");
+    CHECK(failure_of({"a", "b"}) == "unexpected argument 'b'; topology takes one QUEUE");
     CHECK(failure_of({"a", "--print", "xml"}) == "--print: 'xml' is neither ctl nor json");
     CHECK(failure_of({"a", "--print", "ctl", "--prune"}) == "give either --print or --prune");
 }

@@ -222,7 +222,7 @@ class Failures(WorkerCase):
                    headers={"colour": "blue", "CC": ["elsewhere"], "x-death": [{"count": 1}]})
         _, err = self.work("--exit-when-empty", "--retry", "none", self.queue, "--shell",
                            "echo first >&2; echo out of paper >&2; exit 3", expect=1)
-        self.assertIn(f"task m-7 failed: exit status 3: out of paper; kept in {self.failed}", err)
+        self.assertIn(f"task m-7 failed: exit status 3: out of paper; moved to {self.failed}", err)
         self.assertIn(f"0 ok, 1 failed ({self.failed}), 0 returned", err)
         self.assertEqual(self.count(), 0)
         _, properties, body = self.take(self.failed)
@@ -318,7 +318,7 @@ class Failures(WorkerCase):
             with self.subTest(options):
                 process = self.start("--retry", "none", *options, self.queue, "false")
                 line = process.stderr.readline().decode()
-                self.assertIn(f"cannot keep a failed task in {self.failed} yet: nacked", line)
+                self.assertIn(f"cannot move a task to {self.failed} yet: nacked", line)
                 self.assertEqual(self.count(), 0)
                 process.send_signal(signal.SIGTERM)
                 self.assertIn(b"waiting for 1 task", process.stderr.readline())
@@ -331,23 +331,23 @@ class Failures(WorkerCase):
         self.channel.queue_declare(self.failed, durable=True, arguments={
             "x-max-length": 1, "x-overflow": "reject-publish"})
         process = self.start("--retry", "none", self.queue, "false")
-        self.hear(process, "cannot keep a failed task")
+        self.hear(process, "cannot move a task to")
         self.take(self.failed)
-        self.hear(process, f"kept in {self.failed}")
+        self.hear(process, f"moved to {self.failed}")
         signal.alarm(20)
-        self.hear(process, "cannot keep a failed task")
+        self.hear(process, "cannot move a task to")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(timeout=10), 75)  # a service manager waits no longer
 
     def test_a_failed_queue_that_is_deleted_is_made_anew(self):
         self.given(b"1")
         process = self.start("--retry", "none", self.queue, "false")
-        self.assertIn(f"kept in {self.failed}", process.stderr.readline().decode())
+        self.assertIn(f"moved to {self.failed}", process.stderr.readline().decode())
         self.channel.queue_delete(self.failed)
         self.publish(b"2")
-        self.assertIn(f"cannot keep a failed task in {self.failed} yet: returned",
+        self.assertIn(f"cannot move a task to {self.failed} yet: returned",
                       process.stderr.readline().decode())
-        self.assertIn(f"kept in {self.failed}", process.stderr.readline().decode())
+        self.assertIn(f"moved to {self.failed}", process.stderr.readline().decode())
         self.assertEqual(self.take(self.failed)[2], b"2")
         process.send_signal(signal.SIGTERM)
         self.finish(process, expect=0)

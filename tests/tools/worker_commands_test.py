@@ -59,13 +59,13 @@ class Processes(WorkerCase):
     def test_a_process_that_keeps_the_output_is_told_once(self):
         self.given(b"1", b"2")
         _, err = self.work("--exit-when-empty", self.queue, "--shell", "sleep 3 &")
-        self.assertEqual(err.count("a process that a command has left behind keeps"), 1, err)
+        self.assertEqual(err.count("a command left a background process that keeps"), 1, err)
 
     def test_a_stopped_command_is_told(self):
         self.given(b"")
         process = self.start("--once", self.queue, "--shell", "kill -STOP $$; echo on")
         line = process.stderr.readline().decode()
-        os.kill(int(re.search(r"kill -CONT (\d+) lets it go on", line)[1]), signal.SIGCONT)
+        os.kill(int(re.search(r"kill -CONT (\d+)", line)[1]), signal.SIGCONT)
         out, _ = self.finish(process, expect=0)
         self.assertEqual(out, b"on\n")
 
@@ -93,7 +93,7 @@ class AnotherUser(WorkerCase):
         self.given(b"")
         _, err = self.work("--once", "--retry", "none", "--timeout", "2s", self.queue, "setpriv",
                            "--reuid=65534", "--clear-groups", "sleep", "3", expect=1)
-        self.assertIn("its command has become another user, and cannot be terminated", err)
+        self.assertIn("its command is running as another user, and cannot be terminated", err)
         self.assertIn("failed: timeout after 2s;", err)
 
 

@@ -167,7 +167,7 @@ class Delays(DelayCase):
         subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "30d",
                         self.queue, "task"], check=True, timeout=60)
         _, err = self.work("--exit-when-empty", "--exit-when-idle", "1s", self.queue, "cat")
-        self.assertIn(f"waiting for tasks in '{self.rung(86_400_000)}'", err)
+        self.assertIn(f"waiting for the delayed tasks and retries in '{self.rung(86_400_000)}'", err)
         self.until_count(1, self.rung(86_400_000))
 
 

@@ -35,7 +35,7 @@ class Signals(WorkerCase):
                 process = self.begin()
                 process.send_signal(number)
                 line = process.stderr.readline().decode()
-                self.assertIn("no more tasks; waiting for 1 task (", line)
+                self.assertIn("shutting down; waiting for 1 task (", line)
                 self.assertIn(number.name[3:], line)
                 self.gate.let_go()
                 _, err = self.finish(process, expect=expect)
@@ -105,7 +105,7 @@ class Signals(WorkerCase):
         process = self.begin("--drain-timeout", "100ms")
         process.send_signal(signal.SIGTERM)
         _, err = self.finish(process, expect=75)
-        self.assertIn("--drain-timeout is over: terminating 1 task (", err)
+        self.assertIn("--drain-timeout has expired: terminating 1 task (", err)
         self.until_count(2)
 
     def test_a_terminated_command_that_exits_with_0_does_not_wait_for_its_reader(self):
@@ -186,7 +186,7 @@ class Limits(WorkerCase):
         process = self.start("-v", "--max-time", "4s", self.queue, "--shell",
                              f"{gate.shell()}; cat")
         gate.await_begun()
-        next(line for line in process.stderr if b"--max-time is over" in line)
+        next(line for line in process.stderr if b"--max-time has expired" in line)
         gate.let_go()
         out, _ = self.finish(process, expect=0)
         self.assertEqual(out, b"1")
@@ -206,7 +206,7 @@ class Limits(WorkerCase):
         self.given(b"1", b"2")
         out, err = self.work(self.queue, "--shell", "cat; exit 99")
         self.assertEqual(out, b"1")
-        self.assertIn("asked for it with exit status 99", err)
+        self.assertIn("requested this with exit status 99", err)
         self.until_count(1)
 
     def test_stop_codes_are_chosen(self):
@@ -252,7 +252,7 @@ class Refusals(WorkerCase):
 
     def test_no_such_queue(self):
         err = self.refused("--must-exist", self.queue, expect=78)
-        self.assertIn(f"queue '{self.queue}' does not exist\n  leave out --must-exist", err)
+        self.assertIn(f"queue '{self.queue}' does not exist\n  remove --must-exist", err)
 
     def test_no_queue_for_failed_tasks(self):
         self.declare()
@@ -270,17 +270,17 @@ class Refusals(WorkerCase):
                 self.channel.queue_delete(self.queue)
                 self.assertIn(f"queue '{self.queue}' was deleted",
                               process.stderr.readline().decode())
-                self.assertIn(b"start again", process.stderr.readline())
+                self.assertIn(b"restart the worker", process.stderr.readline())
                 self.assertIn(b"waiting for 1 task (m-1)", process.stderr.readline())
                 gate.let_go()
                 _, err = self.finish(process, expect=78)
-                self.assertIn("task m-1 has ended; its queue was deleted meanwhile", err)
+                self.assertIn("task m-1 has ended; its queue was deleted while it ran", err)
                 self.assertIn("1 ok, 0 failed, 0 returned", err)
 
     def test_wrong_usage(self):
-        for arguments, what in [((), "QUEUE is missing"), (("--bogus", "q"), "no option '--bogus'"),
+        for arguments, what in [((), "QUEUE is missing"), (("--bogus", "q"), "unknown option '--bogus'"),
                                 (("-j", "0", "q"), "'0' is not a number from 1 to 1000"),
-                                (("q", "--shell", "true", "cat"), "'cat' is one too many")]:
+                                (("q", "--shell", "true", "cat"), "'cat'; --shell already gives the command")]:
             with self.subTest(arguments):
                 self.assertIn(what, self.refused(*arguments, expect=64))
 

@@ -130,7 +130,7 @@ class Looking(FailedCase):
     def test_it_reports_the_tasks_of_other_queues_that_it_skips(self):
         self.declare_failed()
         self.publish_failed(2, **{"task-queue": "other"})
-        hint = ("taskwire-worker: skipped 2 tasks of queue 'other'; see: taskwire-worker failed "
+        hint = ("taskwire-worker: skipped 2 tasks of queue 'other'; see: taskwire failed "
                 f"--failed-queue={self.failed} other\n")
         self.assertEqual(self.run_failed("ls"), (b"", f"{hint}0 of 2 tasks in {self.failed}\n"))
         self.assertEqual(self.run_failed("retry", "all")[1], f"{hint}0 retried\n")
@@ -233,7 +233,7 @@ class Looking(FailedCase):
             self.connection.process_data_events(time_limit=1)
         out, err = self.run_failed("ls", expect=75)
         self.assertEqual(len(out.splitlines()), 2)
-        self.assertIn("another reader is at this queue", err)
+        self.assertIn("another reader is holding", err)
         other.close()
 
     def test_queues_that_do_not_exist(self):
@@ -436,7 +436,7 @@ class Retrying(FailedCase):
         self.declare_failed()
         self.publish_failed(12)
         _, err = self.run_failed("retry", "0000001", "000", expect=1)
-        self.assertIn("several tasks have ids that begin or end with 0000001", err)
+        self.assertIn("several tasks have ids that start or end with 0000001", err)
         self.assertIn("no task in", err)  # three characters are too few
         self.assertEqual(self.count(self.failed), 12)
         self.run_failed("retry", "00000011", "00000010-task")
@@ -539,7 +539,7 @@ class Names(FailedCase):
 
     def test_options_before_the_word_make_no_worker(self):
         _, err = self.work("failed", self.queue, "ls", expect=64)
-        self.assertIn("'failed' must be the first word", err)
+        self.assertIn("'failed' is a subcommand", err)
 
 
 class BrokerUnderStrain(OwnBrokerCase, FailedCase):

@@ -94,7 +94,7 @@ class Probes(HealthCase):
         stuck = self.channel.basic_consume(self.queue, lambda *_: None)
         self.watched("--stall-after", "1s")
         self.publish(b"1", b"2")
-        self.notices("a slot that gets no task", "gives none to an idle slot")
+        self.notices("a slot that gets no task", "delivers none to an idle slot")
         self.channel.basic_cancel(stuck)
         self.until_ready()
 
@@ -229,7 +229,7 @@ class Check(HealthCase):
 
     def test_a_trailing_slash_is_part_of_the_path(self):
         self.watched()
-        self.assertEqual(self.check("/nonsense/"), (1, "there are /live, /ready and /metrics\n"))
+        self.assertEqual(self.check("/nonsense/"), (1, "not found; use /live, /ready or /metrics\n"))
         self.assertEqual(self.check("/"), (0, "ok\n"))
 
     def test_a_command_makes_it_the_name_of_a_queue(self):

@@ -85,7 +85,7 @@ class Leases(LeaseCase):
                 self.publish(b"task")  # without an id, by which it could be known again
                 process, gate = self.begin()
                 if self.needs_lease:
-                    self.assertIn("takes it back after 2.0s, so a queue of its own keeps it",
+                    self.assertIn("takes it back after 2.0s, so it is held in a lease queue",
                                   self.hear(process, "has run for"))
                 self.outlast_the_broker()
                 gate.let_go()
@@ -137,7 +137,7 @@ class Leases(LeaseCase):
         process, gate = self.begin()
         lease = self.hear_lease(process)
         self.channel.queue_delete(lease)
-        another = re.search("is kept in '(.*)'", self.hear(process, "is kept in"))[1]
+        another = re.search("is held in '(.*)'", self.hear(process, "is held in"))[1]
         self.assertNotEqual(another, lease)
         gate.let_go()
         self.until_gone(another)
@@ -155,7 +155,7 @@ class Leases(LeaseCase):
         process.send_signal(signal.SIGCONT)
         self.hear(process, "could not renew its lease in time")
         gate.let_go()
-        self.hear(process, "task m-1 is done; it is acknowledged when it is delivered again")
+        self.hear(process, "task m-1 is done; it will be acknowledged when it is redelivered")
         self.drain(process)
         self.assertEqual(self.count(), 0)
 
@@ -166,7 +166,7 @@ class Leases(LeaseCase):
         process.send_signal(signal.SIGSTOP)
         self.until_count(0, lease)
         process.send_signal(signal.SIGCONT)
-        self.hear(process, "task m-1: delivered again while it runs")
+        self.hear(process, "task m-1: redelivered while it is running")
         gate.let_go()
         self.until_gone(lease)
         until_childless(process)
@@ -238,7 +238,7 @@ class Leases(LeaseCase):
         self.given(b"task")
         self.channel.queue_declare(self.failed, durable=True)
         process, _ = self.begin("--must-exist", "--max-crashes", "1")
-        self.assertIn("and the run is lost", self.hear(process, "has run for"))
+        self.assertIn("which interrupts this attempt", self.hear(process, "has run for"))
         self.until_count(1, self.failed)
         self.drain(process)
 

@@ -109,12 +109,12 @@ class JsonLog(WorkerCase):
         worker.send_signal(signal.SIGTERM)
         self.assertEqual(worker.wait(timeout=25), 0)
         records = [json.loads(line) for line in worker.stderr]
-        self.assertIn("lines left out", records[-1]["message"])
+        self.assertIn("lines dropped", records[-1]["message"])
         self.assertEqual(self.count(), 0)
 
     def test_an_error_has_its_remedy(self):
         record = json.loads(self.work("--log-format", "json", "--must-exist", self.queue, expect=78)[1])
-        self.assertEqual((record["level"], record["remedy"]), ("error", "leave out --must-exist to have it created"))
+        self.assertEqual((record["level"], record["remedy"]), ("error", "remove --must-exist to have it created"))
 
 
 if __name__ == "__main__":

@@ -136,7 +136,7 @@ TEST_SUITE("worker options") {
         CHECK(options.command == words{"/bin/sh", "-c", "cat | wc"});
         CHECK(options.body_placeholder.empty());
         CHECK(complaint({"q", "--shell", "cat", "wc"}) ==
-              "--shell is the command; 'wc' is one too many");
+              "unexpected argument 'wc'; --shell already gives the command");
     }
 
     TEST_CASE("a placeholder in a line of shell is pointed out, unless it is another's") {
@@ -168,7 +168,8 @@ TEST_SUITE("worker options") {
         CHECK(options.task_count_max == 1);
         CHECK(options.jobs == 1);
         CHECK(options.prefetch_count == 1);
-        CHECK(complaint({"--once", "--max-tasks", "2", "q"}) == "--once is --max-tasks 1");
+        CHECK(complaint({"--once", "--max-tasks", "2", "q"}) ==
+              "--once means --max-tasks 1; give only one of them");
     }
 
     TEST_CASE("batch runs") {
@@ -188,15 +189,16 @@ TEST_SUITE("worker options") {
 
     TEST_CASE("what is wrong is named") {
         CHECK(complaint({}) == "QUEUE is missing");
-        CHECK(complaint({"--bogus", "q"}).starts_with("there is no option '--bogus'; put -- "));
-        CHECK(complaint({"q", "-Z", "cmd"}).starts_with("there is no option '-Z'"));
+        CHECK(complaint({"--bogus", "q"}).starts_with("unknown option '--bogus'; put -- "));
+        CHECK(complaint({"q", "-Z", "cmd"}).starts_with("unknown option '-Z'"));
         CHECK(complaint({"q", "--prefetch", "65536"}) ==
               "--prefetch: '65536' is not a number from 1 to 65535");
         CHECK(complaint({"q", ""}) == "COMMAND is empty");
         CHECK(complaint({"-j", "many", "q"}) == "--jobs: 'many' is not a number from 1 to 1000");
-        CHECK(complaint({"--max-tasks", "0", "q"}) == "--max-tasks: '0' is not a number from 1 on");
+        CHECK(complaint({"--max-tasks", "0", "q"}) ==
+              "--max-tasks: '0' is not a number of at least 1");
         CHECK(complaint({"--failed-queue", "q", "q", "cmd"}) ==
-              "--failed-queue must not be QUEUE itself: failed tasks would run for ever");
+              "--failed-queue must not be QUEUE itself: failed tasks would run forever");
     }
 
     TEST_CASE("the environment, below the command line") {
@@ -209,11 +211,11 @@ TEST_SUITE("worker options") {
         ::unsetenv("TASKWIRE_EXIT_WHEN_EMPTY");
     }
 
-    TEST_CASE("help shows examples first, and fits") {
+    TEST_CASE("help shows examples before the options, and fits") {
         worker_options options;
         const auto text = parse_worker_options({"--help"}, options);
         REQUIRE(text.has_value());
-        CHECK(text->find("taskwire-worker mails ./send-mail") < text->find("Usage:"));
+        CHECK(text->find("taskwire worker mails ./send-mail") < text->find("--jobs N"));
         CHECK(text->find("  -j, --jobs N") != std::string::npos);
         std::size_t column = 0;
         std::size_t column_max = 0;
@@ -261,10 +263,10 @@ TEST_SUITE("the supply of tasks") {
         CHECK(options.command == words{"rm", "--", "-x"});
         CHECK(parse({"--queue", "a:4", "-j2"}).jobs == 2);
         CHECK(parse({"a:4"}).queues.at(0).name == "a:4");
-        CHECK(complaint({"--queue", "a", "b"}).starts_with("with --queue, each queue needs"));
+        CHECK(complaint({"--queue", "a", "b"}).starts_with("with --queue, name every queue"));
         CHECK(complaint({"--queue", "a", "--queue", "a:2"}) == "--queue a is given twice");
         CHECK(complaint({"--queue", "a:2026"}).ends_with("write a:2026:1"));
-        CHECK(complaint({"--queue", "a:2", "--strict"}).ends_with("leave out their weights"));
+        CHECK(complaint({"--queue", "a:2", "--strict"}).ends_with("remove their weights"));
         CHECK(complaint({"--queue", "a:999", "--queue", "b:9", "--", "x"}).ends_with("--jobs"));
     }
 
@@ -327,7 +329,7 @@ TEST_SUITE("the supply of tasks") {
 
     TEST_CASE("a batch has a command, and no single body") {
         CHECK(complaint({"--batch", "2", "q"}) == "--batch needs a COMMAND");
-        CHECK(complaint({"--batch", "2", "q", "echo", "{}"}).starts_with("--batch has no {}"));
+        CHECK(complaint({"--batch", "2", "q", "echo", "{}"}).starts_with("{}"));
         CHECK(complaint({"--batch", "2", "q", "cat", "{file}"}) == "none");
     }
 }

@@ -149,13 +149,13 @@ class Outages(OwnBrokerCase):
 
     def until_back(self):
         self.come_back()
-        self.until_said("back after")
+        self.until_said("reconnected after")
 
     def test_a_task_runs_on_and_is_acknowledged_when_it_comes_again(self):
         process, gate = self.begun(message_id="m-1")
         self.go()
         self.until_back()
-        self.until_said("task m-1: delivered again while it runs")
+        self.until_said("task m-1: redelivered while it is running")
         gate.let_go()
         self.until_count(0)
         self.assertEqual(self.drained(process), b"ran\n")
@@ -166,9 +166,9 @@ class Outages(OwnBrokerCase):
         process, gate = self.begun(message_id="m-1")
         self.go()
         gate.let_go()
-        self.until_said("task m-1 is done; it is acknowledged when it is delivered again")
+        self.until_said("task m-1 is done; it will be acknowledged when it is redelivered")
         self.until_back()
-        self.until_said("task m-1: delivered again, but it is done")
+        self.until_said("task m-1: redelivered, but already done")
         self.assertEqual(self.drained(process), b"ran\n")
         self.assertEqual(self.count(), 0)
 
@@ -183,7 +183,7 @@ class Outages(OwnBrokerCase):
             self.go()
             self.until_back()
         for number in range(4):
-            self.until_said(f"task m-{number}: delivered again while it runs")
+            self.until_said(f"task m-{number}: redelivered while it is running")
         gate.let_go(4)
         out = self.drained(process)
         self.assertEqual(sorted(out.split()), [b"0", b"1", b"2", b"3"])
@@ -223,7 +223,7 @@ class Outages(OwnBrokerCase):
         self.go()
         self.proxy.ask("clear", self.port)
         self.until_back()
-        self.until_said("task m-1: delivered again, but it is done")
+        self.until_said("task m-1: redelivered, but already done")
         self.assertEqual(self.drained(process), b"ran\n")
         self.assertEqual(self.count(), 0)
 
@@ -276,7 +276,7 @@ class Outages(OwnBrokerCase):
             with self.subTest(properties):
                 process, gate = self.begun(**properties)
                 self.go()
-                self.until_said("without a message id")
+                self.until_said("has no message id")
                 self.until_back()
                 gate.await_begun()
                 gate.let_go()
@@ -286,7 +286,7 @@ class Outages(OwnBrokerCase):
     def test_what_must_not_overlap_is_terminated(self):
         process, gate = self.begun("--on-lost", "kill", message_id="m-1")
         self.go()
-        self.until_said("terminating task m-1, as --on-lost says")
+        self.until_said("terminating task m-1 because of --on-lost kill")
         self.until_back()
         gate.await_begun()
         gate.let_go()
@@ -334,7 +334,7 @@ class Outages(OwnBrokerCase):
         gate.await_begun()
         self.go()
         gate.let_go()
-        self.until_said("cannot keep a failed task")
+        self.until_said("cannot move a task to")
         self.until_back()
         self.until_count(1, self.failed)
         self.until_said("task m-1 failed")
@@ -347,7 +347,7 @@ class Outages(OwnBrokerCase):
         self.given(b"bad")
         process = self.start("--retry", "none", "--drain-timeout", "1ms", self.queue, "--shell",
                              f"grep -q long || exit 1; {gate.shell()}")
-        self.until_said("kept in")
+        self.until_said("moved to")
         self.go()
         self.until_back()
         self.publish(b"long")
@@ -396,7 +396,7 @@ class Outages(OwnBrokerCase):
         gate.let_go()
         self.until_said("task m-1 is done")
         self.node.do("resume")
-        self.until_said("task m-1: delivered again, but it is done")
+        self.until_said("task m-1: redelivered, but already done")
         self.assertEqual(self.drained(process), b"ran\n")
         self.assertIn("1 ok, 0 failed, 0 returned", self.said())
 

@@ -61,7 +61,7 @@ class SlowReaders(WorkerCase):
                 process.stdout.read(1)
                 process.send_signal(signal.SIGTERM)
                 self.assertEqual(process.wait(timeout=worker_support.PATIENCE_S), 75)
-                self.assertIn(b"nobody reads stdout", process.stderr.read())
+                self.assertIn(b"stdout is not being read", process.stderr.read())
                 self.until_count(20)
                 self.channel.queue_purge(self.queue)
 
@@ -69,10 +69,10 @@ class SlowReaders(WorkerCase):
         self.given(b"task")
         process = self.start("--drain-timeout", "100ms", "--retry", "none", self.queue, "--shell",
                              "yes | head -c 300000; exit 1")
-        self.hear(process, "kept in")
+        self.hear(process, "moved to")
         process.send_signal(signal.SIGTERM)
         self.assertEqual(process.wait(timeout=worker_support.PATIENCE_S), 75)
-        self.assertIn(b"nobody reads stdout", process.stderr.read())
+        self.assertIn(b"stdout is not being read", process.stderr.read())
 
 
 class Lines(WorkerCase):

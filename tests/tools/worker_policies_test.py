@@ -41,9 +41,9 @@ OPERATORS_KEYS = ("limit0", "limit1", "length", "bytes", "expires", "ttl")
 PLACES = {"work": "$", "retry": r"\.retry", "failed": r"\.failed$", "lease": r"\.lease"}
 RUNG_MS = 8000  # only where a queue expires: the broker looks every five seconds
 LOSSES = {  # what cannot be prevented, and what is said then
-    ("expires", "retry"): "lost: a policy with 'expires'",
+    ("expires", "retry"): "by a policy with 'expires'",
     ("expires", "failed"): "has lost failed tasks",
-    ("expires", "operator"): "lost: a policy with 'expires'",
+    ("expires", "operator"): "by a policy with 'expires'",
     ("overflow", "failed"): "has lost failed tasks",
     ("overflow", "retry"): "have left '.*' before their time",
 }

@@ -93,7 +93,7 @@ class Ladder(RetryCase):
         self.given(b"1", b"2")
         _, err = self.work("--retry", "none", "--failed-queue", "stop", self.queue, "false",
                            expect=75)
-        self.assertRegex(err, "ending: task .* failed: exit status 1")
+        self.assertRegex(err, "stopping: task .* failed: exit status 1")
         self.until_count(2)
 
 
@@ -138,8 +138,8 @@ class Traps(RetryCase):
         process = self.start("--exit-when-empty", "--retry", "100ms", self.queue, "--shell",
                              "[ $TASK_ATTEMPT = 2 ]")
         line = process.stderr.readline().decode()
-        self.assertIn(f"cannot keep a failed task in {self.rung(100)} yet: queue "
-                      f"'{self.rung(100)}' exists with other arguments", line)
+        self.assertIn(f"cannot move a task to {self.rung(100)} yet: queue "
+                      f"'{self.rung(100)}' exists with different arguments", line)
         self.assertIn("delete it, or choose another time with --retry", line)
         self.assertEqual(self.count(self.rung(100)), 0)
         self.channel.queue_delete(self.rung(100))
@@ -220,7 +220,7 @@ class Traps(RetryCase):
         self.publish(b"fills")
         until(lambda: self.count(self.rung(1000)) == 0, "the end of its time")
         gate.let_go(2)
-        self.assertIn("waiting: a task that failed is due again", self.hear(process, "waiting"))
+        self.assertIn("waiting: a task that failed is due for a retry", self.hear(process, "waiting"))
 
     def test_a_missing_queue_gets_it_later(self):
         self.retried_into({"x-queue-type": "quorum"})
@@ -282,7 +282,7 @@ class BrokenDeploy(RetryCase):
         signal.alarm(1200)
         process = self.start("-j", "4", "--retry", "100ms*", "--exit-when-empty", self.queue,
                              "--shell", f"printf x >>{begun}; [ -e {mended} ]")
-        while b"20 failures in a row: taking no more tasks" not in process.stderr.readline():
+        while b"20 failures in a row: the circuit breaker is open; trying one task" not in process.stderr.readline():
             pass
         self.assertEqual(begun_count(), 20)
         for probe in range(1, 4):  # after 1, 2 and 4 s
@@ -291,7 +291,7 @@ class BrokenDeploy(RetryCase):
         open(mended, "w", encoding="ascii").close()
         _, err = process.communicate(timeout=1000)
         self.assertEqual(process.returncode, 0, err)
-        self.assertIn(b"a task has succeeded: taking tasks again", err)
+        self.assertIn(b"a task has succeeded: the circuit breaker is closed; taking tasks again", err)
         self.assertIn(f"{count} ok, 23 retried, 0 failed".encode(), err)
         self.assertEqual(begun_count(), count + 23)
 
@@ -344,7 +344,7 @@ class BrokenDeploy(RetryCase):
             pass
         process.send_signal(signal.SIGTERM)
         _, err = self.finish(process, expect=1)
-        self.assertIn("ended while every task failed", err)
+        self.assertIn("exiting while every task is failing", err)
         self.until_count(1)
 
 

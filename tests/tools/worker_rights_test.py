@@ -118,10 +118,10 @@ class Missing(RightsCase):
         self.allow("^$", ".*", ".*")
         _, err = self.work("--max-tasks", "2", "--retry", "100ms,200ms", self.queue, "false",
                            expect=1)
-        self.assertEqual(err.count("are not tried again"), 1, err)
+        self.assertEqual(err.count("cannot be retried"), 1, err)
         self.assertIn(f"has no configure permission for queue '{self.rung(100)}'", err)
-        self.assertIn(f"taskwire-worker topology --print ctl {self.queue}", err)
-        self.assertEqual(err.count(f"kept in {self.failed}\n"), 2, err)
+        self.assertIn(f"taskwire topology --print ctl {self.queue}", err)
+        self.assertEqual(err.count(f"moved to {self.failed}\n"), 2, err)
         self.assertIn("0 ok, 2 failed", err)
         self.assertEqual(self.take(self.failed)[1].headers["task-attempt"], 1)
 
@@ -131,7 +131,7 @@ class Missing(RightsCase):
         refusal = f"user '{USER}' has no write permission for exchange"
         out, err = self.work("--once", self.queue, "cat")
         self.assertEqual(out, b"1")
-        self.assertRegex(err, f"{refusal}.*: the first task that fails will end the worker")
+        self.assertRegex(err, f"{refusal}.*: the worker will exit when a task fails")
         _, err = self.work(self.queue, "false", expect=77)
         self.assertIn(f"taskwire-worker: {refusal}", err)
         self.assertIn("0 ok, 0 failed, 1 returned", err)

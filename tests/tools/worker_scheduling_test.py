@@ -208,7 +208,7 @@ class Trouble(SchedulingCase):
         self.fill(self.queue, range(100))
         worker = self.start("--strict", *self.both, "--breaker", "3", "--retry", "1h", "--health",
                             self.ledger + ".socket", "--shell", f"{self.record}; [ $TASK_QUEUE = {self.other} ]")
-        self.hear(worker, f"3 failures in a row: taking no more tasks from '{self.queue}'")
+        self.hear(worker, f"3 failures in a row: the circuit breaker is open; trying one task from '{self.queue}'")
         self.fill(self.other, range(20))
         self.until_runs(20, self.other)
         self.assertLess(len(self.runs(self.queue)), 20)

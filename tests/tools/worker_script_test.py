@@ -47,7 +47,7 @@ class Script(ProcessCase):
         out, err = self.work("--once", "q", "cat")
         self.assertEqual(out, b"task")
         self.assertIn("trying again", err)
-        self.assertIn("back after", err)
+        self.assertIn("reconnected after", err)
 
     def test_a_broker_that_shuts_down_between_two_questions_is_waited_for(self):
         for last in (CHANNEL_OPEN, DECLARE, CHANNEL_CLOSE):

@@ -159,7 +159,7 @@ class Sources(SupplyCase):
         self.channel.basic_publish("amq.direct", self.queue, b"old", mandatory=True)
         self.assertEqual(self.finish(worker, 0)[0], b"new\nold\n")
         self.assertIn("'missing'", self.work("--bind", "missing:a", self.queue, expect=78)[1])
-        self.assertIn("for one queue", self.work("--bind", "amq.topic:a", *self.both, expect=64)[1])
+        self.assertIn("needs a single queue", self.work("--bind", "amq.topic:a", *self.both, expect=64)[1])
 
     def test_json_lines_can_be_fed_in_again(self):
         bodies = [b"two\nlines", bytes(range(256)) * 4000, b""]

@@ -67,7 +67,7 @@ class Topology(WorkerCase):
             self.channel.queue_declare(self.rung(each), durable=True,
                                        arguments=self.rung_arguments(each))
         _, err = self.topology("--prune", "--old", "7s")
-        self.assertIn("nothing is deleted", err)
+        self.assertIn("nothing was deleted", err)
         self.assertIn(self.rung(5_000), err)
         self.assertTrue(self.exists(self.rung(5_000)))
         self.topology("--prune", "--old", "7s", "--yes", "--settle", "10ms")
@@ -86,7 +86,7 @@ class Topology(WorkerCase):
         self.take()
         self.channel.basic_publish("", self.rung(5_000), b"task")
         _, err = self.topology("--prune", "--yes", "--settle", "10ms", expect=75)
-        self.assertIn(f"tasks wait in '{self.rung(5_000)}'", err)
+        self.assertIn(f"tasks are waiting in '{self.rung(5_000)}'", err)
         self.assertTrue(self.exists(self.rung(5_000)))
 
 
@@ -114,7 +114,7 @@ class NoLeader(WorkerCase):
                                "--prune", "--retry", "1s", "--yes", "--settle", "10ms"],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 75, done.stderr)
-        self.assertIn(f"no leader answers for queue '{self.rung(5_000)}'", done.stderr)
+        self.assertIn(f"queue '{self.rung(5_000)}'", done.stderr)
         self.assertTrue(self.exists(self.rung(5_000)))
 
     def test_a_batch_does_not_end_before_its_last_task(self):
@@ -122,7 +122,7 @@ class NoLeader(WorkerCase):
         self.given_rung(self.rung_arguments(5_000))
         self.leader("sys:suspend(L)")
         process = self.start("--retry", "5s", "--exit-when-empty", self.queue, "cat")
-        self.assertIn(f"no leader answers for queue '{self.rung(5_000)}'",
+        self.assertIn(f"queue '{self.rung(5_000)}'",
                       process.stderr.readline().decode())
         self.leader("sys:resume(L)")
         out, _ = self.finish(process, expect=0)

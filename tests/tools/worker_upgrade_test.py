@@ -63,7 +63,7 @@ class Upgrade(ProcessCase):
     def test_the_older_node_gets_a_lease(self):
         process = self.begin(b"4.3.0")
         self.cluster.move(b"4.2.0")
-        self.hear(process, b"so a queue of its own keeps it")
+        self.hear(process, b"so it is held in a lease queue")
         until(lambda: self.cluster.has_heard(b"q.lease."), "a lease")
 
     def test_the_newer_node_is_asked_to_wait(self):

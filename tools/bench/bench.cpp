@@ -76,7 +76,7 @@ bench::bench(asio::io_context& io, const bench_options& options, const connect_o
              .give_up =
                  [this] {
                      if (phase_ != phase::closing && !is_over())
-                         fail({"too many messages are not confirmed", {}, exit_code::failed_tasks});
+                         fail({"too many messages are unconfirmed", {}, exit_code::failed_tasks});
                  }}),
       context_(make_advice_context(says.tool(), to, load_.queue)) {}
 
@@ -252,7 +252,7 @@ void bench::stop_stalled() {
     stalled_ = true;
     says_.error(fmt::format("nothing was confirmed for {}",
                             format_duration(options_.confirm_timeout + grace)),
-                "is the broker short of memory or disk? rabbitmqctl status tells");
+                "the broker may have a memory or disk alarm; see rabbitmqctl status");
     halt_publishing(clock::now());
 }
 

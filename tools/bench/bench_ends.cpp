@@ -29,7 +29,7 @@ void bench::fail(const std::exception_ptr& fault) {
         std::rethrow_exception(fault);
     } catch (const could_not_execute& thrown) {
         if (thrown.is_missing())
-            fail({thrown.what(), "check the command behind --", exit_code::configuration});
+            fail({thrown.what(), "check the command after --", exit_code::configuration});
         else
             fail({thrown.what(), "is this machine short of processes, memory or descriptors?",
                   exit_code::temporary});
@@ -50,9 +50,9 @@ void bench::complain(const publish_outcome& outcome) {
     if (phase_ == phase::closing)
         return;
     if (outcome.what() == publish_outcome::kind::nacked)
-        says_.error("the broker could not take a message");
+        says_.error("the broker nacked a message");
     else
-        says_.detail(fmt::format("a message is not confirmed: {}", outcome.text()));
+        says_.detail(fmt::format("a message was not confirmed: {}", outcome.text()));
 }
 
 void bench::fail(const advice& what) {
@@ -88,7 +88,7 @@ void bench::on_signal(int number) {
         io_.stop();
         return;
     }
-    says_.info("stopping; once more quits at once and leaves the queue");
+    says_.info("stopping; a second signal exits immediately and leaves the queue behind");
     stop();
 }
 
@@ -116,14 +116,14 @@ std::string bench::render_progress() {
 int bench::finish() {
     says_.line().erase();
     if (queue_may_exist_)
-        says_.error(fmt::format("queue '{}' is left at the broker", load_.queue),
+        says_.error(fmt::format("queue '{}' was not deleted", load_.queue),
                     fmt::format("delete it: rabbitmqctl delete_queue {} {}",
                                 vhost_option(context_.vhost), load_.queue));
     const bool is_printed = !after_ || fault_ || print_report(*after_);
     if (incomplete_ && !options_.verify)
-        says_.error(fmt::format("{} of {} messages did not come", load_.counts.unconsumed(),
+        says_.error(fmt::format("{} of {} messages were not delivered", load_.counts.unconsumed(),
                                 load_.counts.confirmed),
-                    "--verify counts exactly");
+                    "use --verify for an exact count");
     const int status = exit_status();
     return is_printed || status != 0 ? status : to_int(exit_code::failed_tasks);
 }

@@ -46,9 +46,6 @@ struct bench_options {
 std::optional<std::string> parse_bench_options(const std::vector<std::string>& arguments,
                                                bench_options& out);
 
-/// The text for a command line without arguments.
-std::string bench_short_help();
-
 /// The options with their defaults, for the manual.
 command_table manual_table();
 

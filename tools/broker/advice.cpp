@@ -59,18 +59,19 @@ advice on_not_found(std::string_view text, const advice_context& context) {
         const std::string queue = name_between(text, "queue '");
         return {
             fmt::format("the node of queue '{}' is down", queue.empty() ? context.queue : queue),
-            "start it; a quorum queue works as long as most of its nodes do",
+            "start that node; a quorum queue needs a majority of its nodes",
             exit_code::unavailable};
     }
     if (const std::string exchange = name_between(text, "no exchange '"); !exchange.empty())
         return {fmt::format("exchange '{}' does not exist", exchange),
-                "declare it first; the tools create queues only", exit_code::configuration};
+                "declare it first; taskwire creates queues, but not exchanges",
+                exit_code::configuration};
     std::string queue = name_between(text, "no queue '");
     if (queue.empty())
         queue = context.queue;
     return {
         fmt::format("queue '{}' does not exist", queue),
-        fmt::format("start a worker first, or create it: taskwire-producer --create {} </dev/null",
+        fmt::format("start a worker first, or create it: taskwire producer --create {} </dev/null",
                     shell_operands({queue})),
         exit_code::configuration};
 }
@@ -89,8 +90,8 @@ advice on_queue_limit(std::string_view words, const advice_context& context) {
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
     return {fmt::format("cannot create queue '{}': {} may have no more than {}",
                         name_between(words, "queue '", "': queue limit"), where, count_max),
-            fmt::format("delete queues that are not in use (for rungs: taskwire-worker topology "
-                        "--prune {}), or raise the limit: {}",
+            fmt::format("delete unused queues (for retry queues: taskwire topology --prune {}), or "
+                        "raise the limit: {}",
                         shell_operands({context.queue}), raise),
             exit_code::configuration};
 }
@@ -106,8 +107,8 @@ advice on_channel_limit(std::string_view words) {
                 "close some, or raise channel_max_per_node in rabbitmq.conf",
                 exit_code::unavailable};
     return {fmt::format("user '{}' may open no more than {} channels", user, limit),
-            fmt::format("a worker needs one for each of its --jobs, and up to four more; to "
-                        "raise the limit: rabbitmqctl set_user_limits {}",
+            fmt::format("a worker with one queue needs --jobs + 1 channels in normal operation, "
+                        "and more at times; to raise the limit: rabbitmqctl set_user_limits {}",
                         shell_operands({user, fmt::format(R"({{"max-channels":{}}})", 2 * limit)})),
             exit_code::unavailable};
 }
@@ -117,9 +118,9 @@ advice on_precondition(std::string_view text, const advice_context& context) {
     if (contains(text, "queue limit in ") && !contains(text, "inequivalent arg"))
         return on_queue_limit(words, context);
     if (contains(text, "inequivalent arg"))
-        return {fmt::format("queue '{}' exists with other arguments: {}",
+        return {fmt::format("queue '{}' exists with different arguments: {}",
                             name_between(text, "queue '"), words),
-                "use it without --create, or delete it and let it be created anew",
+                "use it without --create, or delete it so that it is created again",
                 exit_code::configuration};
     if (contains(text, "delivery acknowledgement")) {
         const auto limit_ms = number_after(text, "Timeout value used: ");
@@ -134,7 +135,7 @@ advice on_precondition(std::string_view text, const advice_context& context) {
         const auto size = number_after(text, "message size ");
         const auto limit = number_after(text, "max size ");
         if (size && limit)
-            return {fmt::format("a task is {}; the broker takes {}", format_size(*size),
+            return {fmt::format("a task is {}; the broker accepts {}", format_size(*size),
                                 format_size(*limit)),
                     "raise max_message_size on the broker, or skip such tasks with --max-size",
                     exit_code::failed_tasks};
@@ -172,11 +173,11 @@ advice on_access_refused(std::string_view text, method_id method, const advice_c
     if (contains(words, "access to ") && contains(words, " refused for user"))
         return on_missing_right(words, method, context);
     if (contains(words, "exclusive use"))
-        return {fmt::format("queue '{}' has a consumer that allows no other",
-                            name_between(words, "queue '")),
-                "end that consumer, or use another queue", exit_code::configuration};
+        return {fmt::format("queue '{}' has an exclusive consumer", name_between(words, "queue '")),
+                "stop that consumer, or use another queue", exit_code::configuration};
     if (contains(words, "reserved prefix"))
-        return {std::string(words), "only the broker creates such names; use another",
+        return {std::string(words),
+                "names that start with 'amq.' are reserved; choose another name",
                 exit_code::configuration};
     if (contains(words, "internal exchange"))
         return {std::string(words), "publish to an exchange that is bound to it",
@@ -198,7 +199,7 @@ advice on_not_allowed(std::string_view text, const advice_context& context) {
                 exit_code::unavailable};
     if (contains(text, "access to vhost"))
         return {fmt::format("user '{}' may not use vhost '{}'", context.user, context.vhost),
-                fmt::format("give it rights, here all there are: rabbitmqctl set_permissions {} {}",
+                fmt::format("to grant it all permissions: rabbitmqctl set_permissions {} {}",
                             vhost_option(context.vhost),
                             shell_operands({context.user, ".*", ".*", ".*"})),
                 exit_code::no_permission};
@@ -217,13 +218,14 @@ advice on_reply_code(reply_code code, std::string_view text, const advice_contex
         return on_not_allowed(text, context);
     case reply_code::resource_locked:
         return {fmt::format("queue '{}' is exclusive to another connection", context.queue),
-                "use another queue, or end that connection", exit_code::configuration};
+                "use another queue, or close that connection", exit_code::configuration};
     case reply_code::no_route:
         return {std::string(without_code_name(text)), {}, exit_code::failed_tasks};
     case reply_code::connection_forced:
         return {fmt::format("the broker at {} closed the connection: {}", context.hosts,
                             without_code_name(text)),
-                "it is stopping, or an operator asked for it", exit_code::unavailable};
+                "the broker is shutting down, or an operator closed the connection",
+                exit_code::unavailable};
     default:
         return {fmt::format("{}: {}", context.hosts,
                             text.empty() ? std::error_code{code}.message() : std::string(text)),
@@ -240,27 +242,32 @@ advice on_tls_code(errc code, std::string_view text, const advice_context& conte
         fmt::format("{}: {}", std::error_code{code}.message(), is_named ? text : context.hosts);
     switch (code) {
     case errc::certificate_expired:
-        return {problem, "it has to be renewed on the broker; or is the clock wrong here?",
+        return {problem, "renew the broker's certificate, or check this machine's clock",
                 exit_code::unavailable};
     case errc::certificate_not_yet_valid:
-        return {problem, "is the clock right, here and where it was made?", exit_code::unavailable};
+        return {problem,
+                "check the clock of this machine and of the one that issued the certificate",
+                exit_code::unavailable};
     case errc::certificate_untrusted:
-        return {problem, "if you know who issued it, give that certificate with --cacert",
+        return {problem, "if you trust its issuer, pass the CA certificate with --cacert",
                 exit_code::unavailable};
     case errc::certificate_wrong_name:
-        return {problem, "use a name that it is for in --url; if none fits, it is another server",
+        return {problem,
+                "use one of the certificate's names in --url; if none is right, this is the wrong "
+                "server",
                 exit_code::unavailable};
     case errc::certificate_revoked:
     case errc::certificate_refused:
-        return {problem, "it has to be replaced on the broker", exit_code::unavailable};
+        return {problem, "replace the broker's certificate", exit_code::unavailable};
     case errc::client_certificate_refused:
-        return {problem, "give --cert and --key; the broker has to know who issued it",
+        return {problem, "give --cert and --key, issued by a CA that the broker trusts",
                 exit_code::no_permission};
     case errc::tls_not_spoken:
-        return {problem, "write amqp:// for a port without TLS (usually 5672); with it, 5671",
+        return {problem,
+                "use amqp:// for a port without TLS (usually 5672), or the TLS port (usually 5671)",
                 exit_code::unavailable};
     case errc::tls_required:
-        return {problem, "write amqps:// in --url or $AMQP_URL", exit_code::unavailable};
+        return {problem, "use amqps:// in --url or $AMQP_URL", exit_code::unavailable};
     case errc::tls_options_refused:
         return {problem, "check --cacert, --cert, --key and $TASKWIRE_KEY_PASSPHRASE",
                 exit_code::configuration};
@@ -273,9 +280,12 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
     switch (code) {
     case errc::login_refused:
         if (text.find("initial_frame_max") != std::string_view::npos)
-            return {fmt::format("{} hung up at a login that may be too long for it", context.hosts),
-                    "a long token needs a higher initial_frame_max in the broker's rabbitmq.conf",
-                    exit_code::no_permission};
+            return {
+                fmt::format(
+                    "{} closed the connection during the login; the credentials may be too long",
+                    context.hosts),
+                "a long token needs a higher initial_frame_max in the broker's rabbitmq.conf",
+                exit_code::no_permission};
         return {fmt::format("login refused for user '{}' at {}", context.user, context.hosts),
                 "check the password in --url-file or $AMQP_URL; 'guest' works only from localhost",
                 exit_code::no_permission};
@@ -285,7 +295,8 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
                 exit_code::no_permission};
     case errc::handshake_timed_out:
         return {fmt::format("{} accepted the connection but does not answer", context.hosts),
-                "a port with TLS needs amqps://, one without amqp://; or it is overloaded",
+                "use amqps:// for a TLS port and amqp:// for a plain one; the broker may also be "
+                "overloaded",
                 exit_code::unavailable};
     case errc::tls_options_refused:
     case errc::certificate_expired:
@@ -303,15 +314,15 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
     case errc::bad_frame_end:
     case errc::unknown_frame_type:
     case errc::frame_too_large:
-        return {fmt::format("what answers at {} does not speak AMQP 0-9-1", context.hosts),
-                "the usual port is 5672; 15672 is the management page", exit_code::unavailable};
+        return {fmt::format("the server at {} does not speak AMQP 0-9-1", context.hosts),
+                "the usual port is 5672; 15672 is the management UI", exit_code::unavailable};
     case errc::request_timed_out:
         return {fmt::format("the broker at {} did not answer in time", context.hosts),
                 "it may be overloaded, or the node of the queue may be down",
                 exit_code::unavailable};
     case errc::heartbeat_missed:
         return {fmt::format("the broker at {} has been silent for two heartbeats", context.hosts),
-                "check the network between here and there", exit_code::unavailable};
+                "check the network between this machine and the broker", exit_code::unavailable};
     case errc::connection_lost:
         return {fmt::format("the connection to {} was lost", context.hosts),
                 "check the broker's log", exit_code::unavailable};
@@ -329,17 +340,17 @@ advice on_system_code(std::error_code code, const advice_context& context) {
                 "is it running? set --url or $AMQP_URL", exit_code::unavailable};
     if (code == asio::error::host_not_found || code == asio::error::no_data ||
         code == asio::error::host_not_found_try_again)
-        return {fmt::format("no host of the name in {}", context.hosts),
-                "check --url or $AMQP_URL, and the name server", exit_code::unavailable};
+        return {fmt::format("cannot resolve the host name in {}", context.hosts),
+                "check --url or $AMQP_URL, and DNS", exit_code::unavailable};
     if (code == asio::error::no_descriptors)
-        return {fmt::format("no socket for {}: too many open files?", context.hosts),
-                "ulimit -n tells the limit", exit_code::temporary};
+        return {fmt::format("cannot open a socket for {}; there may be too many open files",
+                            context.hosts),
+                "check the limit with ulimit -n", exit_code::temporary};
     if (code == asio::error::timed_out)
-        return {fmt::format("no answer from {} in time", context.hosts),
-                "check --url and firewalls, or give it longer with --connect-timeout",
-                exit_code::unavailable};
+        return {fmt::format("timed out connecting to {}", context.hosts),
+                "check --url and firewalls, or raise --connect-timeout", exit_code::unavailable};
     if (code == asio::error::host_unreachable || code == asio::error::network_unreachable)
-        return {fmt::format("no way to {}: {}", context.hosts, code.message()),
+        return {fmt::format("cannot reach {}: {}", context.hosts, code.message()),
                 "check the network, --url or $AMQP_URL", exit_code::unavailable};
     if (code == asio::error::eof || code == asio::error::connection_reset ||
         code == asio::error::broken_pipe)
@@ -386,7 +397,7 @@ std::optional<std::uint64_t> refused_size(std::string_view text) {
 
 std::string describe_blocked(bool blocked, std::string_view reason) {
     if (!blocked)
-        return "broker takes messages again";
+        return "the broker accepts messages again";
     return reason.empty() ? "broker paused publishers; waiting"
                           : fmt::format("broker paused publishers: {}; waiting", reason);
 }

@@ -64,7 +64,7 @@ void connection_watch::on(const client_event::recovered& event) {
     is_connected_ = true;
     is_told_ = false;
     changed_.now();
-    const std::string news = fmt::format("back after {}", format_duration(event.outage));
+    const std::string news = fmt::format("reconnected after {}", format_duration(event.outage));
     if (!away_since_.empty())
         say_.detail(news);
     else
@@ -113,7 +113,7 @@ void connection_watch::give_up_binding(const std::string& problem) {
 /// In one clause, which does not repeat that the connection is lost.
 std::string connection_watch::explain(const close_reason& why) const {
     if (why.code == asio::error::eof || why.code == errc::connection_lost)
-        return context_.hosts + " has gone";
+        return context_.hosts + " has disconnected";
     return advise(why, context_).problem;
 }
 

@@ -47,9 +47,8 @@ asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_versio
                                                    std::chrono::milliseconds time) {
     if (!needs_high_priority_retry_queues(version))
         co_return false;
-    std::string remedy =
-        fmt::format("to see what is missing: taskwire-worker topology --priorities {}",
-                    shell_operands({queue_}));
+    std::string remedy = fmt::format("to see what is missing: taskwire topology --priorities {}",
+                                     shell_operands({queue_}));
     try {
         const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
         const bool is_usable = co_await find_or_declare(on, plan, may_create_);

@@ -209,10 +209,9 @@ queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
     if (is_zero && fault.code() == reply_code::access_refused)
         return queue_counts{0, 0, false};
     if (is_zero)
-        return no_count{fmt::format("no leader answers for queue '{}'; see rabbitmq-queues "
-                                    "quorum_status {} {}",
-                                    queue, vhost_option(to.protocol.virtual_host),
-                                    shell_operands({queue}))};
+        return no_count{fmt::format(
+            "queue '{}' has no responsive leader; see rabbitmq-queues quorum_status {} {}", queue,
+            vhost_option(to.protocol.virtual_host), shell_operands({queue}))};
     return no_count{advise(fault, make_advice_context({}, to, queue)).problem};
 }
 

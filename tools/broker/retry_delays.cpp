@@ -23,7 +23,7 @@ std::string parse_retry_delays(const std::string& text, retry_delays& out) {
         if (!fault.empty())
             return fault;
         if (found.times.back() > retry_delay_max)
-            return fmt::format("'{}' is longer than a broker can wait, which is {}", item,
+            return fmt::format("'{}' is longer than the broker's maximum delay of {}", item,
                                format_duration(retry_delay_max));
         if (comma == rest.size())
             break;

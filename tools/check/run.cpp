@@ -1,5 +1,6 @@
 #include <check/run.hpp>
 
+#include <check/help_text.hpp>
 #include <cli/command_line.hpp>
 #include <cli/takes.hpp>
 #include <cli/usage_error.hpp>
@@ -25,21 +26,6 @@ constexpr std::string_view http = "http://";
 constexpr std::string_view local = "unix:";
 constexpr std::size_t answer_size_max = std::size_t{16} << 20U;
 
-constexpr const char* purpose = "ask a worker with --health how it is";
-constexpr const char* introduction = R"(
-  taskwire-worker check 8080
-  taskwire-worker check http://127.0.0.1:8080/ready
-  taskwire-worker check unix:/run/mails.sock:/live
-
-Usage: taskwire-worker check ADDRESS [OPTIONS]
-
-It prints the answer. ADDRESS is what --health takes, or a URL. Without a path, or with / alone, it
-asks for /ready. To work on a queue named check, put -- before that name.
-)";
-constexpr const char* ending_text = R"(
-Exit status: 0 the answer is 200; 1 it is another, or there is none; 64 wrong usage.
-)";
-
 struct question {
     health::address where;
     std::string path = "/ready";
@@ -47,14 +33,14 @@ struct question {
 };
 
 command_table table_of(question& out) {
-    return {.name = "taskwire-worker check",
-            .summary = purpose,
-            .introduction = fmt::format("taskwire-worker check: {}\n{}", purpose, introduction),
+    return {.name = "check",
+            .help = help_text(),
             .groups = {{"Options",
                         {{"--within", takes::time(out.time_max, parse_positive_duration),
-                          "how long to wait for the answer ({default})"},
-                         {"-h,--help", {.target = built_in::help}, "this text"}}}},
-            .ending = ending_text};
+                          "How long to wait for a response"},
+                         {"-h,--help",
+                          {.target = built_in::help},
+                          "Print a summary (-h) or this text (--help)"}}}}};
 }
 
 /// Where the address ends and the HTTP path follows: `HOST:PORT/PATH` or `SOCKET:/PATH`.
@@ -121,10 +107,10 @@ bool is_meant(const std::vector<std::string>& arguments) {
     return !is_command && parse_target(next, ignored).empty();
 }
 
-int run(const std::vector<std::string>& arguments) {
+int run(const invocation& call) {
     question what;
     std::vector<std::string> warnings; // of a file, which it does not read
-    const command_line line = parse_command_line(table_of(what), arguments, warnings);
+    const command_line line = parse_command_line(table_of(what), call.arguments, warnings);
     if (line.answer) {
         std::fputs(line.answer->c_str(), stdout);
         return EXIT_SUCCESS;

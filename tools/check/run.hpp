@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cli/option.hpp>
+#include <cli/program.hpp>
 
 #include <string>
 #include <vector>
@@ -11,9 +12,8 @@ namespace taskwire::tools::checking {
 /// name of a queue; a path is its command if it names a regular file.
 bool is_meant(const std::vector<std::string>& arguments);
 
-/// `taskwire-worker check`, with the arguments behind that word: returns the exit status, or throws
-/// what `run_program` tells.
-int run(const std::vector<std::string>& arguments);
+/// `taskwire check`: returns the exit status, or throws what `run_program` reports.
+int run(const invocation& call);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

@@ -1,71 +1,35 @@
 #include <cli/command_line.hpp>
 
-#include <cli/arguments.hpp>
-#include <cli/config_file.hpp>
 #include <cli/help.hpp>
+#include <cli/mistakes.hpp>
+#include <cli/option_sources.hpp>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cstdlib>
-#include <map>
 #include <set>
 
 namespace taskwire::tools {
 
 namespace {
 
-/// One value and its place, which an error about it names.
-struct sourced_value {
-    std::string value;
-    std::string place;
-};
-
-/// By long name, without its dashes.
-using option_values = std::map<std::string, std::vector<sourced_value>, std::less<>>;
-
-option_values read_environment(const command_table& table) {
-    option_values result;
-    for (const option* each : table.options()) {
-        const std::string variable = environment_name(*each);
-        const char* value = each->is_built_in() ? nullptr : std::getenv(variable.c_str());
-        if (value != nullptr && *value != '\0')
-            result[each->long_name().substr(2)].push_back({value, "$" + variable});
-    }
-    return result;
+/// See pad_empty_values().
+std::string without_padding(std::string text) {
+    if (text.ends_with('\0'))
+        text.pop_back();
+    return text;
 }
 
-/// True if what stands behind a value may belong to it. Comments mostly have a blank after their
-/// `#`.
-bool may_belong_to_value(std::string_view comment, const option& of) {
-    return comment.size() > 1 && (is_free_text(of) || (comment[1] != ' ' && comment[1] != '\t'));
-}
-
-option_values read_config(const command_table& table, const std::string& path,
-                          std::vector<std::string>& warnings) {
-    option_values result;
-    for (const config_entry& entry : read_config_file(path, table.section, warnings)) {
-        const option* known = table.find("--" + entry.name);
-        if (known == nullptr && table.is_subcommand())
-            continue;
-        if (known == nullptr || known->is_built_in()) {
-            const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";
-            throw usage_error(
-                fmt::format("{}: there is no option '{}'{}", entry.place, entry.name,
-                            meant.empty() ? "" : "; did you mean " + meant.substr(2) + "?"));
-        }
-        const std::string& name = entry.name;
-        if (name == "config")
-            throw usage_error(
-                fmt::format("{}: a configuration file cannot name another", entry.place));
-        if (may_belong_to_value(entry.comment, *known))
-            warnings.push_back(fmt::format("{}: the value of '{}' ends before '{}', which begins a "
-                                           "comment; quotes around the value keep it whole",
-                                           entry.place, name, entry.comment.front()));
-        result[name].push_back({entry.value, entry.place});
-    }
-    return result;
+/// CLI11's errors about the number of values begin with the option's name.
+std::string describe(const CLI::Error& fault, const command_table& table) {
+    const std::string_view text = fault.what();
+    const option* const row = table.find(text.substr(0, text.find(':')));
+    if (row == nullptr || fault.get_name() != "ArgumentMismatch")
+        return fault.what();
+    return text.ends_with("missing")
+               ? fmt::format("{} needs a value ({})", row->long_name(), row->value.name)
+               : fmt::format("{} can be given only once", row->long_name());
 }
 
 /// Adds a row of the table to the parser, by the kind of its target.
@@ -76,21 +40,16 @@ struct option_adder {
     void operator()(bool* flag) const { app.add_flag(row.names, *flag); }
     void operator()(int* count) const { app.add_flag(row.names, *count); }
     void operator()(std::vector<std::string>* list) const {
-        app.add_option(row.names, *list)->type_name(row.value.name)->allow_extra_args(false);
+        app.add_option(row.names, *list)->transform(without_padding)->allow_extra_args(false);
     }
     void operator()(const value_parser& parse) const {
         const auto take = [&parse, name = row.long_name()](const std::string& text) {
             if (const std::string fault = parse(text); !fault.empty())
                 throw CLI::ValidationError(name, fault);
         };
-        app.add_option_function<std::string>(row.names, take)->type_name(row.value.name);
+        app.add_option_function<std::string>(row.names, take)->transform(without_padding);
     }
-    void operator()(built_in what) const {
-        if (what == built_in::help)
-            app.set_help_flag(row.names);
-        else
-            app.set_version_flag(row.names, "taskwire " TASKWIRE_VERSION);
-    }
+    void operator()(built_in /*what*/) const { app.add_flag(row.names); }
 };
 
 /// CLI11 compares each option that it gets with all others, which would be most of the work of a
@@ -163,7 +122,7 @@ class filler {
             }
             parser->run_callback();
         } catch (const CLI::Error& fault) {
-            throw usage_error(fmt::format("{}: {}", given.back().place, fault.what()));
+            throw usage_error(fmt::format("{}: {}", given.back().place, describe(fault, table_)));
         }
     }
 
@@ -172,14 +131,82 @@ class filler {
     std::set<std::string> decided_;
 };
 
-/// CLI11 must not parse them: it would split [1,2] into two.
+/// CLI11 would take the argument after `--name=` as the value. A NUL, which no argument can
+/// contain, fills the gap until the parse is over.
+std::vector<std::string> pad_empty_values(std::vector<std::string> arguments) {
+    for (std::string& each : arguments)
+        if (each.starts_with("--") && each.find('=') + 1 == each.size())
+            each += '\0';
+    return arguments;
+}
+
+std::vector<std::string> unpadded(std::vector<std::string> words) {
+    std::ranges::transform(words, words.begin(), without_padding);
+    return words;
+}
+
+/// The operands stay among the extras: as positionals, CLI11 would split [1,2] into two. Only
+/// QUEUE is one, because a command begins with the first operand that CLI11 has no place for.
+void declare(CLI::App& app, const command_table& table, const std::vector<std::string>& arguments) {
+    app.set_help_flag();
+    app.allow_extras();
+    if (table.ends_with_command)
+        app.prefix_command()->add_option("QUEUE");
+    for (const option* each : table.options())
+        if (may_be_named(*each, arguments))
+            std::visit(option_adder{app, *each}, each->value.target);
+}
+
+std::string queue_operand(const CLI::App& app) {
+    const auto& results = app.get_option("QUEUE")->results();
+    return results.empty() ? "" : without_padding(results.front());
+}
+
+parsed_arguments collect(const CLI::App& app, const command_table& table,
+                         const std::vector<std::string>& arguments) {
+    parsed_arguments result;
+    for (const std::string& name : given_options(app)) {
+        const option* const row = table.find(name);
+        for (std::string& each : unpadded(app.get_option(name)->results()))
+            if (!row->is_flag() || each.empty())
+                result.values.push_back({row, std::move(each)});
+    }
+    const std::vector<std::string> extras = unpadded(app.remaining());
+    const auto dashes = std::ranges::find(extras, "--");
+    auto end = dashes;
+    if (table.ends_with_command) {
+        const std::string queue = queue_operand(app);
+        const bool is_literal =
+            std::ranges::find(arguments, queue) > std::ranges::find(arguments, "--");
+        (is_literal ? result.literals : result.unclaimed).push_back(queue);
+        end = std::find_if(extras.begin(), dashes,
+                           [](const std::string& each) { return !each.starts_with('-'); });
+        end += end == dashes ? 0 : 1; // COMMAND itself may be a mistyped option
+    }
+    result.unclaimed.insert(result.unclaimed.end(), extras.begin(), end);
+    result.literals.insert(result.literals.end(), end, extras.end());
+    return result;
+}
+
+/// The text for -h, --help or --version, if one of them is given as an option.
+std::optional<std::string> answer_of(const CLI::App& app, const command_table& table,
+                                     const std::vector<std::string>& arguments) {
+    const std::set<std::string> given = given_options(app);
+    if (given.contains("--help")) {
+        const auto first = std::ranges::find_if(
+            arguments, [](const std::string& each) { return each == "-h" || each == "--help"; });
+        if (first != arguments.end())
+            return *first == "-h" ? render_short_help(table) : render_help(table);
+    }
+    return given.contains("--version") ? std::optional(version_text()) : std::nullopt;
+}
+
 std::vector<std::string> operands_of(const CLI::App& app) {
-    std::vector<std::string> result = app.remaining();
+    std::vector<std::string> result = unpadded(app.remaining());
     if (app.get_prefix_command()) {
         while (!result.empty() && result.front() == "--") // before QUEUE, before COMMAND, or both
             result.erase(result.begin());
-        const auto& first = app.get_option("QUEUE")->results();
-        result.insert(result.begin(), first.empty() ? "" : first.front());
+        result.insert(result.begin(), queue_operand(app));
     } else if (const auto end = std::ranges::find(result, "--"); end != result.end()) {
         result.erase(end);
     }
@@ -193,28 +220,29 @@ bool ends_with_literal(const CLI::App& app) {
 
 } // namespace
 
-command_line parse_command_line(const command_table& table, std::vector<std::string> arguments,
+std::string version_text() {
+    return "taskwire " TASKWIRE_VERSION "\n";
+}
+
+command_line parse_command_line(const command_table& table,
+                                const std::vector<std::string>& arguments,
                                 std::vector<std::string>& warnings) {
     CLI::App app;
-    if (table.ends_with_command)
-        app.prefix_command()->add_option("QUEUE");
-    else
-        app.allow_extras();
-    for (const option* each : table.options())
-        if (each->is_built_in() || may_be_named(*each, arguments))
-            std::visit(option_adder{app, *each}, each->value.target);
-    arguments = check_arguments(table, arguments);
-    std::reverse(arguments.begin(), arguments.end());
+    declare(app, table, arguments);
+    std::string error;
     try {
-        app.parse(std::move(arguments));
-    } catch (const CLI::CallForHelp&) {
-        return {render_help(table)};
-    } catch (const CLI::CallForVersion& version) {
-        return {std::string(version.what()) + "\n"};
+        app.parse(pad_empty_values({arguments.rbegin(), arguments.rend()}));
     } catch (const CLI::Error& fault) {
-        throw usage_error(fault.what());
+        error = describe(fault, table);
     }
+    if (auto answer = answer_of(app, table, arguments))
+        return {std::move(answer)};
+    refuse_mistakes(table, arguments, collect(app, table, arguments));
+    if (!error.empty())
+        throw usage_error(error);
     const std::set<std::string> typed = given_options(app);
+    if (typed.contains("--help")) // among other short options
+        return {render_short_help(table)};
     filler fill(app, table);
     fill.fill_from(read_environment(table));
     if (given_options(app).contains("--config"))

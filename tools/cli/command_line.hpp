@@ -13,7 +13,7 @@ namespace taskwire::tools {
 
 /// What a command line holds besides the values of its options.
 struct command_line {
-    /// The text that --help or --version asks for; nothing if the tool is to go on.
+    /// The text that -h, --help or --version asks for; nothing if the tool is to go on.
     std::optional<std::string> answer = {};
     std::vector<std::string> operands = {}; // without the `--` that ends the options
     /// The long names of the options that were given: as arguments, in the environment, in the
@@ -28,7 +28,11 @@ struct command_line {
 /// those under `[producer]` are only for the tool of that section). What may have been meant
 /// otherwise is added to `warnings`.
 /// *Errors*: throws usage_error.
-command_line parse_command_line(const command_table& table, std::vector<std::string> arguments,
+command_line parse_command_line(const command_table& table,
+                                const std::vector<std::string>& arguments,
                                 std::vector<std::string>& warnings);
+
+/// What --version prints.
+std::string version_text();
 
 } // namespace taskwire::tools

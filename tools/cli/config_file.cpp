@@ -68,7 +68,7 @@ config_entry read_entry(std::string_view text, const std::string& place) {
     const bool is_name = std::all_of(result.name.begin(), result.name.end(),
                                      [](char c) { return c == '-' || (c >= 'a' && c <= 'z'); });
     if (!is_name)
-        throw usage_error(fmt::format("{}: this is no `option = value` line", place));
+        throw usage_error(fmt::format("{}: expected a line of the form `option = value`", place));
     if (before.size() == text.size() || find_comment(before) < before.size())
         return result;
     const std::string_view value = trimmed(text.substr(before.size() + 1));
@@ -97,8 +97,8 @@ std::vector<config_entry> read_config_file(const std::string& path, std::string_
         if (text.starts_with('[')) {
             here = read_section(text);
             if (here.empty())
-                warnings.push_back(fmt::format("{}: this section is left out; those of the tools "
-                                               "are [producer], [worker] and [bench]",
+                warnings.push_back(fmt::format("{}: ignoring this section; the valid ones are "
+                                               "[producer], [worker] and [bench]",
                                                place));
         } else if (here == section)
             result.push_back(read_entry(text, place));

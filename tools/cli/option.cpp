@@ -4,17 +4,12 @@
 
 namespace taskwire::tools {
 
-std::string option::help() const {
-    constexpr std::string_view mark = "{default}";
-    std::string result = text;
-    if (const std::size_t at = text.find(mark); at != std::string::npos)
-        return result.replace(at, mark.size(), value.usual);
-    const std::size_t word = text.find(value.usual);
-    if (value.words.empty() || value.usual.empty() || word == std::string::npos)
-        return result;
-    const std::size_t end = word + value.usual.size();
-    return text.compare(end, 2, " (") == 0 ? result.insert(end + 2, "default: ")
-                                           : result.insert(end, " (default)");
+std::string option::short_help() const {
+    return std::string(summary) + (value.usual.empty() ? "" : " (default: " + value.usual + ")");
+}
+
+std::string option::long_help() const {
+    return details.empty() ? short_help() : short_help() + ". " + std::string(details);
 }
 
 std::vector<const option*> command_table::options() const {

@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
-/// The table of a tool's options. The parser, --help, the variables of the environment, the keys of
-/// --config, the manual pages and the shells' completions all come from it.
+/// The table of a subcommand's options. The parser, the help, the environment variables, the keys
+/// of --config, the manual pages and the shells' completions all come from it.
 namespace taskwire::tools {
 
 /// Reads a value into its variable. Returns what is wrong with it, or "".
@@ -30,16 +30,18 @@ struct option_value {
 struct option {
     std::string names; // "-j,--jobs" or "--shell"
     option_value value;
-    std::string text; // see help()
+    std::string_view summary;      // one phrase, without a full stop
+    std::string_view details = {}; // whole sentences, which -h leaves out
 
     std::string long_name() const { return names.substr(names.find("--")); }
     /// "" if it has none.
     std::string short_name() const { return names.starts_with("--") ? "" : names.substr(0, 2); }
     bool is_flag() const { return value.name.empty(); }
     bool is_built_in() const { return std::holds_alternative<built_in>(value.target); }
-    /// The text, with the default in place of `{default}`. Without that, a default that is one of
-    /// the value's words is marked where the text names it.
-    std::string help() const;
+    /// The summary and the default.
+    std::string short_help() const;
+    /// The summary, the default and the details.
+    std::string long_help() const;
 };
 
 struct option_group {
@@ -51,13 +53,27 @@ struct option_group {
 /// several, the first listed counts; it hides the others in weaker sources.
 using alternatives = std::vector<std::vector<std::string>>;
 
-/// The command line of a tool, or of a subcommand.
+/// A row of a table in the help: an example or an exit status, and what it means.
+struct help_row {
+    std::string_view term;
+    std::string_view text;
+};
+
+/// What the help and the manual page say besides the options.
+struct command_help {
+    std::string_view summary = {};
+    std::vector<std::string_view> usage = {};       // what follows the name; -h shows the first two
+    std::vector<help_row> examples = {};            // -h shows the first three
+    std::vector<std::string_view> description = {}; // paragraphs
+    std::vector<std::string_view> common_options = {}; // the long names of those that -h shows
+    std::vector<help_row> statuses = {};
+};
+
+/// The command line of a subcommand.
 struct command_table {
-    std::string name = {};         // "taskwire-worker failed"
-    std::string summary = {};      // what it does, in half a line
-    std::string introduction = {}; // of the help: paragraphs before the options
+    std::string name = {}; // "worker"; "" for `taskwire` itself
+    command_help help = {};
     std::vector<option_group> groups = {};
-    std::string ending = {};
     alternatives only_one = {};
     std::string section = {};  // of the configuration file
     std::string operands = {}; // that may begin with '-', for messages: "a QUEUE or BODY"
@@ -65,8 +81,10 @@ struct command_table {
     /// The second operand begins a command, which has options of its own.
     bool ends_with_command = false;
 
-    /// A subcommand shares the section with its tool, and knows only some of the options there.
-    bool is_subcommand() const { return name.find(' ') != std::string::npos; }
+    /// "taskwire worker"
+    std::string command() const { return name.empty() ? "taskwire" : "taskwire " + name; }
+    /// True if it reads the section of another subcommand, and knows only some options there.
+    bool shares_section() const { return name != section; }
     std::vector<const option*> options() const;
     /// By `--jobs` or `-j`; null if there is none.
     const option* find(std::string_view typed) const;

@@ -60,10 +60,10 @@ std::string fault_of_characters(std::string_view text) {
         return static_cast<unsigned char>(c) < ' ' || c == '\x7f';
     });
     if (control != text.end())
-        return fmt::format("must not hold a control character ({})", spell(*control));
+        return fmt::format("must not contain a control character ({})", spell(*control));
     return text.find(utf8_mark) == std::string_view::npos
                ? ""
-               : "must not hold a byte order mark, which is invisible";
+               : "must not contain a byte order mark (BOM), which is invisible";
 }
 
 std::string fault_of_size(std::string_view text) {
@@ -84,7 +84,7 @@ std::string first_fault(std::initializer_list<std::string> faults) {
 std::string fault_of_name(std::string_view name) {
     const bool is_printable = printable(name) == name; // and UTF-8, or the broker hangs up
     return first_fault({fault_of_blanks(name), fault_of_characters(name),
-                        is_printable ? "" : "must be text in UTF-8", fault_of_size(name)});
+                        is_printable ? "" : "must be valid UTF-8", fault_of_size(name)});
 }
 
 std::string fault_of_value(const option& row, std::string_view value) {

@@ -30,37 +30,36 @@ bool is_plain(const std::string& argument) {
 }
 
 /// The command as it was probably meant, to be pasted; or where to read more.
-std::string remedy_for(const char* tool, std::vector<std::string> arguments,
-                       const correction& meant) {
+std::string remedy_for(const invocation& call, const correction& meant) {
+    std::vector<std::string> arguments = call.arguments;
     const auto wrong = std::find(arguments.begin(), arguments.end(), meant.wrong);
     if (wrong != arguments.end() && !meant.right.empty()) {
         arguments.insert(arguments.erase(wrong), meant.right.begin(), meant.right.end());
-        const std::string command = fmt::format("{} {}", tool, fmt::join(arguments, " "));
+        const std::string command = fmt::format("{} {}", call.command, fmt::join(arguments, " "));
         if (command.size() <= command_size_max &&
             std::all_of(arguments.begin(), arguments.end(), is_plain))
             return command;
     }
-    return std::string(tool) + " --help tells more";
+    return fmt::format("see '{} --help'", call.command);
 }
 
 } // namespace
 
-int run_program(const char* tool, int argc, char** argv,
-                int (*run)(const std::vector<std::string>& arguments)) {
+int run_program(invocation call, std::span<char*> arguments, entry_point run) {
     open_standard_descriptors();
     std::signal(SIGPIPE, SIG_IGN);
     redrawn_line no_line(STDERR_FILENO, false);
-    reporter says(tool, no_line, 0, false);
-    const std::vector<std::string> arguments{argv + 1, argv + argc};
+    reporter says(call.tool, no_line, 0, false);
+    call.arguments.assign(arguments.begin(), arguments.end());
     try {
-        hide_urls({argv + 1, argv + argc});
-        return run(arguments);
+        hide_urls({arguments.begin(), arguments.end()});
+        return run(call);
     } catch (const usage_error& fault) {
         const bool is_usage = fault.code() == exit_code::usage;
-        says.error(fault.what(), is_usage ? remedy_for(tool, arguments, fault.meant()) : "");
+        says.error(fault.what(), is_usage ? remedy_for(call, fault.meant()) : "");
         return to_int(fault.code());
     } catch (const queue_name_error& fault) {
-        says.error(fault.what(), remedy_for(tool, arguments, {}));
+        says.error(fault.what(), remedy_for(call, {}));
         return to_int(exit_code::usage);
     } catch (const std::bad_alloc&) {
         says.error("out of memory");

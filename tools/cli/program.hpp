@@ -1,14 +1,23 @@
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
 namespace taskwire::tools {
 
-/// Runs a tool with its arguments; returns the exit status. Prints what `run` throws: a usage_error
-/// ends with its own code, anything else with 75. A closed pipe is a write error, not a signal; a
-/// closed stdin, stdout or stderr is /dev/null.
-int run_program(const char* tool, int argc, char** argv,
-                int (*run)(const std::vector<std::string>& arguments));
+/// How a subcommand was called.
+struct invocation {
+    const char* tool;                        // what its messages begin with: "taskwire-worker"
+    std::string command;                     // as it was typed: "taskwire worker"
+    std::vector<std::string> arguments = {}; // those that follow
+};
+
+using entry_point = int (*)(const invocation&);
+
+/// Runs a subcommand with `arguments`, which are part of `argv`; returns the exit status. Prints
+/// what `run` throws: a usage_error ends with its own code, anything else with 75. A closed pipe is
+/// a write error, not a signal; a closed stdin, stdout or stderr is /dev/null.
+int run_program(invocation call, std::span<char*> arguments, entry_point run);
 
 } // namespace taskwire::tools

@@ -30,7 +30,7 @@ std::string parse_heartbeat(const std::string& text, std::optional<std::chrono::
         return fault;
     const auto whole = std::chrono::duration_cast<std::chrono::seconds>(value);
     if (whole != value || whole.count() > 0xffff)
-        return "whole seconds are needed, at most 65535s";
+        return "must be whole seconds, at most 65535s";
     out = whole;
     return {};
 }
@@ -99,7 +99,7 @@ void check_tls_is_used(const shared_options& options, const connect_options& to)
                         : options.insecure      ? "--insecure"
                                                 : nullptr;
     if (given != nullptr)
-        throw usage_error(fmt::format("{} is of use with an amqps:// URL only", given));
+        throw usage_error(fmt::format("{} needs an amqps:// URL", given));
 }
 
 void apply_tls(const shared_options& options, connect_options& to) {
@@ -123,26 +123,26 @@ option_group connection_options(shared_options& out) {
     return {
         "Connection",
         {{"-u,--url", takes::texts("URL", out.urls),
-          fmt::format("the broker; several (repeated, or with commas) are tried in turn "
-                      "($AMQP_URL, else {})",
-                      url_default)},
-         {"--url-file", takes::text("FILE", out.url_file), "a file whose first line is the URL"},
-         {"--cacert", takes::text("FILE", out.cacert),
-          "whom amqps:// trusts (PEM), instead of the system's authorities"},
-         {"--cert", takes::text("FILE", out.cert),
-          "a certificate that shows the broker who we are (PEM)"},
+          "Broker URL (default: $AMQP_URL, else localhost)",
+          "The form is amqp://USER:PASSWORD@HOST:PORT/VHOST, or amqps:// for TLS. The user and "
+          "password default to guest. For a cluster, repeat the option or separate URLs with "
+          "commas; they are tried in turn."},
+         {"--url-file", takes::text("FILE", out.url_file),
+          "Read the broker URL from the first line of FILE"},
+         {"--cacert", takes::text("FILE", out.cacert), "CA certificates to trust (PEM)",
+          "They replace the certificate authorities of the system."},
+         {"--cert", takes::text("FILE", out.cert), "Client certificate for mutual TLS (PEM)"},
          {"--key", takes::text("FILE", out.key),
-          "its key, if not in the same file; the passphrase comes from $TASKWIRE_KEY_PASSPHRASE or "
-          "the URL's `password`"},
-         {"--insecure", takes::nothing(out.insecure),
-          "take whoever answers for the broker, whatever the certificate"},
+          "Private key for --cert, if it is in a separate file",
+          "The passphrase comes from $TASKWIRE_KEY_PASSPHRASE or the URL's `password` parameter."},
+         {"--insecure", takes::nothing(out.insecure), "Do not verify the broker's TLS certificate"},
          {"--heartbeat",
           takes::parsed("TIME", out.heartbeat, parse_heartbeat, spell_duration(heartbeat_default)),
-          "how often the two sides show that they live ({default}; 0 = as the broker wants)"},
+          "AMQP heartbeat interval", "0 accepts the broker's proposal."},
          {"--connect-timeout",
           takes::parsed("TIME", out.connect_timeout, parse_duration,
                         spell_duration(connect_options{}.connect_timeout)),
-          "for reaching one host ({default})"}}};
+          "Time limit for connecting to one host"}}};
 }
 
 option_group output_options(shared_options& out, const char* quiet_names) {
@@ -152,22 +152,24 @@ option_group output_options(shared_options& out, const char* quiet_names) {
                                                {"none", progress_choice::none}};
     return {
         "Output",
-        {{quiet_names, takes::nothing(out.quiet), "say nothing but errors"},
-         {"-v,--verbose", takes::nothing(out.verbose), "say more; -vv still more"},
+        {{quiet_names, takes::nothing(out.quiet), "Print only errors"},
+         {"-v,--verbose", takes::nothing(out.verbose), "Print more detail; -vv prints even more"},
          {"--color",
           takes::parsed("WHEN", out.color, parse_color_choice, "auto", {"auto", "always", "never"}),
-          "auto, always or never"},
-         {"--progress", takes::one_of("HOW", out.progress, ways),
-          "auto (a bar on a terminal), bar, plain (a line now and then) or none"}}};
+          "When to use colours", "WHEN is auto, always or never."},
+         {"--progress", takes::one_of("HOW", out.progress, ways), "How to show progress",
+          "HOW is auto (a bar on a terminal), bar, plain (an occasional line) or none."}}};
 }
 
 option_group other_options(shared_options& out) {
     return {
         "Other",
-        {{"--config", takes::text("FILE", out.config),
-          "a file of `option = value` lines; every option can also stand in $TASKWIRE_<OPTION>"},
-         {"-h,--help", {.target = built_in::help}, "this text"},
-         {"--version", {.target = built_in::version}, "the version"}}};
+        {{"--config", takes::text("FILE", out.config), "Read options from FILE",
+          "Each line has the form `option = value`. An option can also be set in the environment "
+          "as $TASKWIRE_<OPTION>. The command line overrides the environment, which overrides the "
+          "file."},
+         {"-h,--help", {.target = built_in::help}, "Print a summary (-h) or this text (--help)"},
+         {"--version", {.target = built_in::version}, "Print the version"}}};
 }
 
 std::string spell_reconnect(const reconnect_choice& how) {
@@ -201,20 +203,25 @@ void add_shared_options(command_table& to, shared_options& options, const shared
             {"--reconnect",
              takes::parsed("TIME", options.reconnect, parse_reconnect,
                            spell_reconnect(*which.reconnect), {"forever", "no"}),
-             "how long to go on without a connection: forever, no, or a time ({default})"});
-        queue.options = {
-            {"--create", takes::nothing(options.create), "create the queue if there is none"},
-            {"--must-exist", takes::nothing(options.must_exist), "stop if there is no such queue"}};
+             "How long to keep trying to connect", "TIME can also be forever or no."});
+        queue.options = {{"--create", takes::nothing(options.create),
+                          which.creates_queue ? "Create the queue if it is missing (the default)"
+                                              : "Create the queue if it is missing"},
+                         {"--must-exist", takes::nothing(options.must_exist),
+                          which.creates_queue ? "Exit if the queue is missing"
+                                              : "Exit if the queue is missing (the default)"}};
     }
     if (which.reconnect || which.has_bind)
-        queue.options.push_back({"--bind", takes::texts("EXCHANGE:KEY", options.bind),
-                                 "the queue also gets what is published there with that key; "
-                                 "repeat it for more. Its other bindings stay"});
+        queue.options.push_back(
+            {"--bind", takes::texts("EXCHANGE:KEY", options.bind),
+             "Bind the queue to EXCHANGE with routing key KEY",
+             "Repeat the option to add more bindings. Existing bindings are kept."});
     if (which.has_queue_type) {
         const takes::choices<queue_type> types{{"quorum", queue_type::quorum},
                                                {"classic", queue_type::classic}};
         queue.options.push_back({"--queue-type", takes::one_of("TYPE", options.type, types),
-                                 "of a queue that is created here: quorum or classic"});
+                                 "Type of the queues that are created",
+                                 "TYPE is quorum or classic."});
         to.groups.push_back(std::move(queue));
     }
     to.groups.push_back(
@@ -229,9 +236,9 @@ void check(const shared_options& options) {
     if (!options.urls.empty() && !options.url_file.empty())
         throw usage_error("give either --url or --url-file");
     if (options.create && options.must_exist)
-        throw usage_error("--create and --must-exist exclude each other");
+        throw usage_error("--create and --must-exist cannot be combined");
     if (options.quiet > 0 && options.verbose > 0)
-        throw usage_error("--quiet and --verbose exclude each other");
+        throw usage_error("--quiet and --verbose cannot be combined");
     bindings_of(options);
 }
 
@@ -266,9 +273,8 @@ connect_options resolve(const shared_options& options, const std::string& connec
     try {
         result = connect_options::from_uri(urls);
     } catch (const std::system_error&) { // each by itself is right
-        throw usage_error(fmt::format("{}: these URLs differ in user, password or vhost; the hosts "
-                                      "of one connection share them",
-                                      source));
+        throw usage_error(fmt::format(
+            "{}: these URLs differ in user, password or vhost; all must have the same", source));
     }
     // The result does not tell the library's default from a URL's value, so look at the URL again.
     uri first;
@@ -288,10 +294,10 @@ std::vector<std::string> warnings_of(const connect_options& to) {
     std::vector<std::string> result;
     result.reserve(to.unknown_parameters.size() + 1);
     for (const std::string& key : to.unknown_parameters)
-        result.push_back(fmt::format("the URL's parameter '{}' is not known and ignored", key));
+        result.push_back(fmt::format("ignoring the unknown URL parameter '{}'", key));
     if (to.tls.insecure_no_verification)
-        result.emplace_back("the broker's certificate is not verified: anybody on the way can "
-                            "read and change everything");
+        result.emplace_back("the broker's certificate is not verified: an attacker on the network "
+                            "could read and change the traffic");
     return result;
 }
 

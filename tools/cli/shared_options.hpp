@@ -53,6 +53,7 @@ struct binding {
 struct shared_choice {
     /// The default of --reconnect; with that option come --create, --must-exist and --bind.
     std::optional<reconnect_choice> reconnect = {};
+    bool creates_queue = false; // --create is the default, not --must-exist
     bool has_queue_type = true;
     bool has_bind = false; // also without --reconnect
 };

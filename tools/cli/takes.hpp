@@ -96,7 +96,7 @@ option_value one_of(std::string name, Value& out, const choices<Value>& all,
             usual = word;
     }
     if (refusal.empty())
-        refusal = fmt::format("is none of {}", fmt::join(words, ", "));
+        refusal = fmt::format("is not one of {}", fmt::join(words, ", "));
     const auto parse = [all, refusal](const std::string& typed, Value& to) {
         for (const auto& [word, value] : all) {
             if (typed == word) {

@@ -116,7 +116,7 @@ void stderr_buffer::write_notice() {
         notices_.pop_front();
     const std::uint64_t count = std::exchange(dropped_count_, 0);
     notices_.push_back({out_.queued(), count});
-    const std::string text = fmt::format("[{} lines left out: nobody read them in time]", count);
+    const std::string text = fmt::format("[{} lines dropped: they were not read in time]", count);
     out_.write_at_once(format_ != nullptr ? format_("warning", text, {}) : text + "\n");
 }
 

@@ -206,7 +206,7 @@ asio::awaitable<bool> inspection::check_for_alarm() {
               "try again when the alarm has ended", exit_code::temporary});
         co_return false;
     }
-    say_.warning(fmt::format("{}; the tasks that stay are requeued, not copied", alarm));
+    say_.warning(fmt::format("{}; the remaining tasks are requeued instead of copied", alarm));
     returned_->requeue_only();
     co_return true;
 }
@@ -283,7 +283,7 @@ asio::awaitable<bool> inspection::is_wanted() {
         co_return true;
     const auto count = reader_->count();
     say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ",
-                                  options_.which.is_everything() ? "all" : "what matches of the",
+                                  options_.which.is_everything() ? "all" : "the matches among the",
                                   count ? grouped(*count) : "", options_.failed_queue));
     const status_flags_guard flags(STDIN_FILENO); // the terminal is our parent's, too
     asio::posix::stream_descriptor terminal(strand_, ::dup(STDIN_FILENO));
@@ -395,7 +395,7 @@ void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     }
     if (outcome.code() == reply_code::access_refused)
         return fail(advise(outcome.code(), outcome.text(), context_));
-    say_.warning_once(fmt::format("'{}' did not take a task: {} ({})", options_.queue,
+    say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
                                   to_string(outcome.what()), outcome.text()));
     if (concerns_all(outcome))
         stop_selecting();

@@ -3,6 +3,7 @@
 #include <broker/queues.hpp>
 #include <broker/retry_delays.hpp>
 #include <cli/takes.hpp>
+#include <failed/help_text.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>
@@ -13,40 +14,6 @@ namespace taskwire::tools::failed {
 
 namespace {
 
-constexpr const char* purpose = "look at tasks that have failed, run them again, delete them";
-constexpr const char* introduction =
-    R"(
-  taskwire-worker failed mails                       the failed tasks of 'mails'
-  taskwire-worker failed mails ls --error 'timed? ?out' --older 24h
-  taskwire-worker failed mails ls --json --limit 0 | jq -r .error | sort | uniq -c
-  taskwire-worker failed mails show 0193d5c0         one of them, with the end of its stderr
-  taskwire-worker failed mails show 0193d5c0 --body > task
-  taskwire-worker failed mails retry 0193d5c0        back to 'mails', as if it were new
-  taskwire-worker failed mails retry all --exit 69
-  taskwire-worker failed mails rm all --older 720h
-
-Usage: taskwire-worker failed QUEUE [ls] [OPTIONS]
-       taskwire-worker failed QUEUE show ID [OPTIONS]
-       taskwire-worker failed QUEUE retry|rm ID...|all [OPTIONS]
-
-An ID is what ls shows, the tag in front of the task's output, or any unique beginning of an id of
-at least four characters. ls and show keep all tasks and their order; to do so they read the whole
-queue, even with --limit. Other readers do not see the tasks that a run holds.
-A worker for a queue that is itself called 'failed': taskwire-worker -- failed COMMAND
-)";
-
-constexpr const char* ending_text = R"(
-TIME is like 10s or 10, 5m, 1h, 2d.
-
-A task that is tried again keeps its id and its history; its attempts are counted anew. It leaves
-the failed queue when the broker has confirmed it in QUEUE. If this is killed in between, it is in
-both, and may run twice.
-
-Exit status: 0 done; 1 an ID fits no task, or several; 64 wrong usage; 69 no broker; 75 not all was
-done, or another reader holds some tasks; 77 login or permission refused; 78 no such queue; 130
-after INT.
-)";
-
 std::string parse_age(const std::string& text, std::chrono::seconds& out) {
     std::chrono::milliseconds time{0};
     std::string fault = parse_duration(text, time);
@@ -55,40 +22,37 @@ std::string parse_age(const std::string& text, std::chrono::seconds& out) {
 }
 
 option_group selection_options(failed_options& out) {
-    return {
-        "Which tasks",
-        {{"--error", takes::parsed("REGEX", out.which.error, parse_pattern),
-          "those whose error matches (as grep -E does)"},
-         {"--exit", takes::number(out.which.exit_status, {0, 255}),
-          "those whose command ended with this exit status"},
-         {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
-          "those that failed longer ago"},
-         {"--failed-queue", takes::text("NAME", out.failed_queue), "where they are (QUEUE.failed)"},
-         {"--retry",
-          takes::parsed("TIMES", out.retries, parse_retry_delays, spell_retry_delays(out.retries),
-                        {"none"}),
-          "the workers' --retry, to count the tasks that wait for a retry when none is found "
-          "({default})"}}};
+    return {"Selection",
+            {{"--error", takes::parsed("REGEX", out.which.error, parse_pattern),
+              "Select tasks whose error matches REGEX (grep -E)"},
+             {"--exit", takes::number(out.which.exit_status, {0, 255}),
+              "Select tasks whose command exited with status N"},
+             {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
+              "Select tasks that failed more than TIME ago"},
+             {"--failed-queue", takes::text("NAME", out.failed_queue),
+              "Queue to read (default: QUEUE.failed)"},
+             {"--retry",
+              takes::parsed("TIMES", out.retries, parse_retry_delays,
+                            spell_retry_delays(out.retries), {"none"}),
+              "Retry delays that your workers use",
+              "If no failed task is found, this is used to count the tasks that are waiting for a "
+              "retry."}}};
 }
 
 option_group action_options(failed_options& out) {
-    return {
-        "What to do",
-        {{"--limit", takes::number(out.count_max, {0}),
-          "ls: at most so many tasks ({default}; 0: all)"},
-         {"--json", takes::nothing(out.json), "ls, show: JSON, one object a line"},
-         {"--body", takes::nothing(out.body_only),
-          "show: the body alone, as it is; ls --json: whole tasks, for taskwire-producer --jsonl"},
-         {"-y,--yes", takes::nothing(out.is_confirmed), "rm all: do not ask"}}};
+    return {"Actions",
+            {{"--limit", takes::number(out.count_max, {0}), "List at most N tasks; 0 lists all"},
+             {"--json", takes::nothing(out.json), "Print one JSON object per task (ls and show)"},
+             {"--body", takes::nothing(out.body_only), "With show, print only the body",
+              "With ls --json, print whole tasks in the format of taskwire producer --jsonl."},
+             {"-y,--yes", takes::nothing(out.is_confirmed),
+              "Do not ask for confirmation before rm all"}}};
 }
 
 command_table table_of(failed_options& out) {
-    command_table table{.name = "taskwire-worker failed",
-                        .summary = purpose,
-                        .introduction =
-                            fmt::format("taskwire-worker failed: {}\n{}", purpose, introduction),
+    command_table table{.name = "failed",
+                        .help = help_text(),
                         .groups = {selection_options(out), action_options(out)},
-                        .ending = ending_text,
                         .section = "worker",
                         .operands = "a QUEUE or ID",
                         .actions = {"ls", "show", "retry", "rm"}};
@@ -103,7 +67,7 @@ action parse_action(const std::string& word) {
         if (word == name)
             return what;
     }
-    throw usage_error(fmt::format("'{}' is none of ls, show, retry, rm", word));
+    throw usage_error(fmt::format("'{}' is not one of ls, show, retry, rm", word));
 }
 
 /// QUEUE, what to do, and with which tasks.
@@ -120,7 +84,7 @@ void take_operands(std::vector<std::string> words, failed_options& out) {
     switch (out.what) {
     case action::list:
         if (!out.ids.empty())
-            throw usage_error("ls takes no ID; show does");
+            throw usage_error("ls takes no ID; use show for one task");
         return;
     case action::show:
         if (out.ids.size() != 1)
@@ -129,7 +93,7 @@ void take_operands(std::vector<std::string> words, failed_options& out) {
     case action::retry:
     case action::remove:
         if (out.ids.empty())
-            throw usage_error("which tasks? give their IDs, or: all");
+            throw usage_error("give the IDs of the tasks, or 'all'");
         if (means_all)
             out.ids.clear();
     }

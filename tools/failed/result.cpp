@@ -50,7 +50,7 @@ std::vector<std::string> render_hints(const inspection_result& result,
             continue;
         }
         hints.push_back(fmt::format(
-            "skipped {} of queue '{}'; see: taskwire-worker failed --failed-queue={} {}",
+            "skipped {} of queue '{}'; see: taskwire failed --failed-queue={} {}",
             count_tasks(count), queue, shell_word(options.failed_queue), shell_operands({queue})));
     }
     if (unnamed > 0)

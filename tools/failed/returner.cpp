@@ -194,10 +194,10 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
     }
     co_await copies_.drain();
     if (!problem.empty() && is_counted_) {
-        say_.warning_once(fmt::format(
-            "'{}' takes no copies of its tasks: {}; returning them, which the broker counts as "
-            "failed deliveries, and does as often as the queue's delivery limit says",
-            queue_, problem));
+        say_.warning_once(
+            fmt::format("'{}' does not accept copies of its tasks: {}; requeueing them instead, "
+                        "which counts towards the queue's delivery limit",
+                        queue_, problem));
     }
     const bool are_confirmed = problem.empty();
     co_return are_confirmed;

@@ -19,8 +19,6 @@ namespace taskwire::tools::failed {
 
 namespace {
 
-constexpr const char* tool = "taskwire-worker";
-
 /// Called when the tasks are back in their queue: the reader of a pipe may take its time.
 /// Returns false if it has gone.
 bool print(const inspection_result& result, const failed_options& options) {
@@ -47,8 +45,8 @@ void explain(const inspection_result& result, const failed_options& options, rep
     for (const std::string& each : result.missing)
         say.error(fmt::format("no task in '{}' has the id {}", options.failed_queue, each));
     for (const std::string& each : result.ambiguous) {
-        say.error(fmt::format("several tasks have ids that begin or end with {}", each),
-                  "give more of it; ls --json shows whole ids");
+        say.error(fmt::format("several tasks have ids that start or end with {}", each),
+                  "give more of the id; ls --json shows full ids");
     }
     for (const std::string& each : render_hints(result, options))
         say.info(each);
@@ -57,22 +55,23 @@ void explain(const inspection_result& result, const failed_options& options, rep
                                 options.failed_queue));
     }
     if (result.is_partial())
-        say.warning("another reader is at this queue; what it holds was not seen; try again later");
+        say.warning("another reader is holding some tasks of this queue, so they were not seen; "
+                    "try again later");
 }
 
 } // namespace
 
-int run(const std::vector<std::string>& arguments) {
+int run(const invocation& call) {
     failed_options options;
-    if (const auto text = parse_failed_options(arguments, options)) {
+    if (const auto text = parse_failed_options(call.arguments, options)) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
     const bool deletes_all = options.what == action::remove && options.ids.empty();
     if (deletes_all && !options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
-        throw usage_error("rm all deletes without asking only with --yes");
-    const connect_options to = resolve(options.shared, tool);
-    console out(tool, options.shared, to);
+        throw usage_error("rm all needs --yes when stdin is not a terminal");
+    const connect_options to = resolve(options.shared, call.tool);
+    console out(call.tool, options.shared, to);
     const inspection_result result = inspection(out.io, options, to, out.says).run();
     if (!print(result, options))
         return exit_by_signal(SIGPIPE);

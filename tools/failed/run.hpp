@@ -1,12 +1,10 @@
 #pragma once
 
-#include <string>
-#include <vector>
+#include <cli/program.hpp>
 
 namespace taskwire::tools::failed {
 
-/// `taskwire-worker failed` with the arguments that follow: returns the exit status, or throws what
-/// `run_program` tells.
-int run(const std::vector<std::string>& arguments);
+/// `taskwire failed`: returns the exit status, or throws what `run_program` reports.
+int run(const invocation& call);
 
 } // namespace taskwire::tools::failed

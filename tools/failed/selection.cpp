@@ -28,7 +28,7 @@ std::string parse_pattern(const std::string& text, std::shared_ptr<const regex_t
     if (fault != 0) {
         std::array<char, 200> why{};
         ::regerror(fault, compiled.get(), why.data(), why.size());
-        return "'" + text + "' is no regular expression: " + why.data();
+        return "'" + text + "' is not a valid regular expression: " + why.data();
     }
     out = {compiled.get(), [compiled](const regex_t*) { ::regfree(compiled.get()); }};
     return {};

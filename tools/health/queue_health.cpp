@@ -37,9 +37,9 @@ std::string queue_health::problem(clock::time_point now, probe_obstacle obstacle
     if (is_stale(now))
         return {};
     if (dropped_since_ && now - *dropped_since_ >= doubt_time)
-        return "knows of no consumer";
+        return "reports no consumers";
     if (stalled_since_ && counted_at_ - *stalled_since_ >= stall_time_)
-        return fmt::format("has had tasks ready for {}, and gives none to an idle slot",
+        return fmt::format("has had tasks ready for {}, but delivers none to an idle slot",
                            spell_duration(stall_time_));
     return {};
 }

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <span>
 
 namespace taskwire::tools::manual {
 
@@ -19,36 +18,31 @@ std::string spaced(const std::vector<std::string>& words) {
     return fmt::format("{}", fmt::join(words, " "));
 }
 
-/// `failed`; "" for the tool itself.
-std::string subcommand_of(const command_table& table) {
-    return table.is_subcommand() ? table.name.substr(table.name.find(' ') + 1) : "";
+bool is_subcommand(const program& tool, const command_table& table) {
+    return &table != &tool.own;
 }
 
 /// What may be an operand; the names of queues are not known.
 std::string operand_words(const program& tool, const command_table& table) {
     std::vector<std::string> words = table.actions;
-    if (!table.is_subcommand())
-        for (const command_table& each : std::span(tool).subspan(1))
-            words.push_back(subcommand_of(each));
+    if (!is_subcommand(tool, table))
+        for (const command_table& each : tool.subcommands)
+            words.push_back(each.name);
     return spaced(words);
 }
 
-/// The first clause of its help, without what stands in brackets.
+/// The first clause of its summary, without what stands in brackets.
 std::string hint(const option& row) {
-    std::string text = row.help();
-    for (auto at = text.find(" ("); at != std::string::npos; at = text.find(" ("))
-        text.erase(at, text.find(')', at) - at + 1);
-    return text.substr(0, std::min(text.find("; "), text.find(". ")));
+    return std::string(
+        row.summary.substr(0, std::min(row.summary.find("; "), row.summary.find(" ("))));
 }
 
 /// The arms of a shell's `case` over the first argument.
 std::string arms(const program& tool, std::string (*body)(const program&, const command_table&)) {
     std::string result;
-    for (auto each = tool.rbegin(); each != tool.rend(); ++each)
-        result +=
-            fmt::format("    {})\n{}        ;;\n",
-                        each->is_subcommand() ? subcommand_of(*each) : "*", body(tool, *each));
-    return result;
+    for (const command_table& each : tool.subcommands)
+        result += fmt::format("    {})\n{}        ;;\n", each.name, body(tool, each));
+    return result + fmt::format("    *)\n{}        ;;\n", body(tool, tool.own));
 }
 
 std::string bash_arm(const program& tool, const command_table& table) {
@@ -61,14 +55,15 @@ std::string bash_arm(const program& tool, const command_table& table) {
                                   takes_file(*each) ? "compopt -o default"
                                                     : "words='" + spaced(each->value.words) + "'");
     }
+    const std::string command_files = fmt::format("            ((COMP_CWORD == {})) || [[ $2 == -* "
+                                                  "]] || {{ words= && compopt -o default; }}\n",
+                                                  is_subcommand(tool, table) ? 2 : 1);
     return fmt::format("        case $before in\n{}        *)\n"
                        "            words='{}'\n"
                        "            [[ $2 != -* ]] || words='{}'\n"
                        "{}            ;;\n        esac\n",
                        values, operand_words(tool, table), spaced(names),
-                       table.ends_with_command ? "            ((COMP_CWORD == 1)) || [[ $2 == -* "
-                                                 "]] || { words= && compopt -o default; }\n"
-                                               : "");
+                       table.ends_with_command ? command_files : "");
 }
 
 /// Source: zshcompsys(1), _arguments.
@@ -90,10 +85,31 @@ std::string zsh_arm(const program& tool, const command_table& table) {
                                 operand_words(tool, table)));
     if (table.ends_with_command)
         specs.emplace_back("*:command:_files");
-    std::string result = "        _arguments -s -S";
+    std::string result = is_subcommand(tool, table) ? "        shift words && ((CURRENT--))\n" : "";
+    result += "        _arguments -s -S";
     for (const std::string& each : specs)
         result += " \\\n            " + shell_word(each);
     return result + "\n";
+}
+
+std::string fish_lines(const program& tool, const command_table& table) {
+    const std::string words = operand_words(tool, table);
+    std::string head = "complete -c " + tool.name;
+    if (is_subcommand(tool, table))
+        head += fmt::format(" -n '__fish_seen_subcommand_from {}'", table.name);
+    else if (!tool.subcommands.empty())
+        head += fmt::format(" -n 'not __fish_seen_subcommand_from {}'", words);
+    std::string result = fmt::format(
+        "{}{} -f -a '{}'\n", head, table.ends_with_command ? " -n __fish_is_first_arg" : "", words);
+    for (const option* each : table.options()) {
+        const std::string letter = each->short_name();
+        const std::string value =
+            takes_file(*each) ? " -r -F" : " -x -a '" + spaced(each->value.words) + "'";
+        result += fmt::format(
+            "{}{} -l {}{} -d {}\n", head, letter.empty() ? "" : " -s " + letter.substr(1),
+            each->long_name().substr(2), each->is_flag() ? "" : value, shell_word(hint(*each)));
+    }
+    return result;
 }
 
 } // namespace
@@ -101,43 +117,27 @@ std::string zsh_arm(const program& tool, const command_table& table) {
 std::string bash_completion(const program& tool) {
     return fmt::format(R"(# {0}
 _{1}() {{
-    local before=$3 words=''
+    local before=$3 first='' words=''
     [[ $before != = ]] || before=${{COMP_WORDS[COMP_CWORD - 2]}}
-    case ${{COMP_WORDS[1]}} in
+    ((COMP_CWORD < 2)) || first=${{COMP_WORDS[1]}}
+    case $first in
 {2}    esac
     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$2")
 }}
 complete -F _{1} {3}
 )",
-                       origin, replaced(tool.front().name, "-", "_"), arms(tool, bash_arm),
-                       tool.front().name);
+                       origin, replaced(tool.name, "-", "_"), arms(tool, bash_arm), tool.name);
 }
 
 std::string zsh_completion(const program& tool) {
-    return fmt::format("#compdef {}\n# {}\ncase $words[2] in\n{}esac\n", tool.front().name, origin,
-                       arms(tool, zsh_arm));
+    return fmt::format("#compdef {}\n# {}\ncase ${{words[1,CURRENT-1][2]}} in\n{}esac\n", tool.name,
+                       origin, arms(tool, zsh_arm));
 }
 
 std::string fish_completion(const program& tool) {
-    std::string result = fmt::format("# {}\n", origin);
-    for (const command_table& table : tool) {
-        const std::string words = operand_words(tool, table);
-        std::string head = "complete -c " + tool.front().name;
-        if (tool.size() > 1)
-            head += fmt::format(" -n '{}__fish_seen_subcommand_from {}'",
-                                table.is_subcommand() ? "" : "not ",
-                                table.is_subcommand() ? subcommand_of(table) : words);
-        result += fmt::format("{}{} -f -a '{}'\n", head,
-                              table.ends_with_command ? " -n __fish_is_first_arg" : "", words);
-        for (const option* each : table.options()) {
-            const std::string letter = each->short_name();
-            const std::string value =
-                takes_file(*each) ? " -r -F" : " -x -a '" + spaced(each->value.words) + "'";
-            result += fmt::format(
-                "{}{} -l {}{} -d {}\n", head, letter.empty() ? "" : " -s " + letter.substr(1),
-                each->long_name().substr(2), each->is_flag() ? "" : value, shell_word(hint(*each)));
-        }
-    }
+    std::string result = fmt::format("# {}\n{}", origin, fish_lines(tool, tool.own));
+    for (const command_table& each : tool.subcommands)
+        result += fish_lines(tool, each);
     return result;
 }
 

@@ -1,14 +1,10 @@
 // Writes all that comes from the tables of options, below the working folder as it lies in tools/.
 #include "manual.hpp"
 
-#include <bench/options.hpp>
-#include <check/run.hpp>
 #include <cli/help.hpp>
 #include <cli/program.hpp>
-#include <failed/options.hpp>
-#include <producer/options.hpp>
-#include <topology/options.hpp>
-#include <worker/options.hpp>
+#include <program/overview.hpp>
+#include <program/subcommands.hpp>
 
 #include <fmt/format.h>
 
@@ -28,7 +24,7 @@ void save(const std::filesystem::path& path, const std::string& text) {
 
 std::string defaults_of(const command_table& table) {
     std::string result =
-        fmt::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", table.name);
+        fmt::format("\n## {}\n\n| option | default | variable |\n|---|---|---|\n", table.command());
     for (const option* each : table.options())
         if (!each->value.usual.empty())
             result += fmt::format("| `{}` | `{}` | `{}` |\n", each->long_name(), each->value.usual,
@@ -36,27 +32,34 @@ std::string defaults_of(const command_table& table) {
     return result;
 }
 
-int save_all(const std::vector<std::string>& /*arguments*/) {
-    const std::vector<program> all{{producer::manual_table()},
-                                   {worker::manual_table(), failed::manual_table(),
-                                    topology::manual_table(), checking::manual_table()},
-                                   {bench::manual_table()}};
-    std::vector<std::string> pages;
-    for (const program& tool : all)
-        for (const command_table& table : tool)
-            pages.push_back(page_name(table));
+void save_completions(const program& tool) {
+    save("share/bash-completion/completions/" + tool.name, bash_completion(tool));
+    save("share/zsh/site-functions/_" + tool.name, zsh_completion(tool));
+    save("share/fish/vendor_completions.d/" + tool.name + ".fish", fish_completion(tool));
+}
+
+program program_of_link(const subcommand& linked) {
+    program result{linked.link, linked.table(), {}};
+    for (const subcommand& each : subcommands())
+        if (linked.name == "worker" && each.follows_worker)
+            result.subcommands.push_back(each.table());
+    return result;
+}
+
+int save_all(const invocation& /*call*/) {
+    program whole{"taskwire", overview::manual_table(), {}};
+    for (const subcommand& each : subcommands()) {
+        whole.subcommands.push_back(each.table());
+        if (each.link != nullptr)
+            save_completions(program_of_link(each));
+    }
+    save_completions(whole);
+    save("share/man/man1/taskwire.1", man_page(whole.own, whole.subcommands));
     std::string defaults = fmt::format("# Defaults\n\n{}\n", origin);
-    for (const program& tool : all) {
-        const std::string& name = tool.front().name;
-        save("share/bash-completion/completions/" + name, bash_completion(tool));
-        save("share/zsh/site-functions/_" + name, zsh_completion(tool));
-        save("share/fish/vendor_completions.d/" + name + ".fish", fish_completion(tool));
-        for (const command_table& table : tool) {
-            const std::string page = page_name(table);
-            save("share/man/man1/" + page + ".1", man_page(table, pages));
-            save(page.substr(page.rfind('-') + 1) + "/help.txt", render_help(table));
-            defaults += defaults_of(table);
-        }
+    for (const command_table& table : whole.subcommands) {
+        save("share/man/man1/" + page_name(table) + ".1", man_page(table, whole.subcommands));
+        save(table.name + "/help.txt", render_help(table));
+        defaults += defaults_of(table);
     }
     save("docs/defaults.md", defaults);
     return 0;
@@ -66,7 +69,7 @@ int save_all(const std::vector<std::string>& /*arguments*/) {
 
 } // namespace taskwire::tools::manual
 
-int main(int argc, char** argv) {
-    return taskwire::tools::run_program("taskwire-manual", argc, argv,
+int main() {
+    return taskwire::tools::run_program({"taskwire-manual", "taskwire-manual"}, {},
                                         taskwire::tools::manual::save_all);
 }

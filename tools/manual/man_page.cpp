@@ -1,12 +1,10 @@
 #include "manual.hpp"
 
-#include <cli/text_file.hpp>
+#include <cli/help.hpp>
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cctype>
-#include <map>
 #include <regex>
 #include <utility>
 
@@ -23,59 +21,51 @@ std::string roff(std::string_view text) {
     return result.starts_with('.') ? "\\&" + result : result;
 }
 
-/// The parts that are not blank, trimmed.
-std::vector<std::string_view> split(std::string_view text, std::string_view by) {
-    std::vector<std::string_view> result;
-    while (!text.empty()) {
-        const std::size_t end = std::min(text.find(by), text.size());
-        if (const std::string_view part = trimmed(text.substr(0, end)); !part.empty())
-            result.push_back(part);
-        text.remove_prefix(std::min(end + by.size(), text.size()));
-    }
-    return result;
-}
-
 /// With the options in bold.
 std::string prose(std::string_view text) {
     static const std::regex name(R"(\\-(\\-[a-z]+)+)");
     return std::regex_replace(roff(text), name, "\\fB$&\\fR");
 }
 
-/// With what the user puts in, such as QUEUE, in italics.
-std::string synopsis(const std::string& commands) {
-    static const std::regex name(R"(([ \[])([A-Z]{2,}))");
-    return ".PD 0\n" + std::regex_replace(commands, name, "$1\\fI$2\\fP") + ".PD\n";
-}
-
 std::string item(std::string_view term, std::string_view text) {
     return fmt::format(".TP\n\\fB{}\\fR\n{}\n", roff(term), prose(text));
 }
 
-/// Lines of a command and, behind a gap, what it does.
-std::string commands(std::string_view lines) {
+/// With what the user puts in, such as QUEUE, in italics.
+std::string synopsis(const command_table& table) {
+    static const std::regex name(R"(\b[A-Z]{2,})");
+    std::string result = ".PD 0\n";
+    for (const std::string_view each : table.help.usage)
+        result += fmt::format(".PP\n\\fB{}\\fR {}\n", table.command(),
+                              std::regex_replace(roff(each), name, "\\fI$&\\fR"));
+    return result + ".PD\n";
+}
+
+std::string items(const std::vector<help_row>& rows) {
     std::string result;
-    for (const std::string_view line : split(lines, "\n")) {
-        const auto parts = split(line, "  ");
-        result += parts.size() > 1 ? item(parts[0], parts[1])
-                                   : fmt::format(".PP\n\\fB{}\\fR\n", roff(line));
-    }
+    for (const help_row& each : rows)
+        result += item(each.term, each.text);
     return result;
 }
 
-/// The help has them in columns, or in a sentence; each begins with its number.
-std::string statuses(std::string_view text) {
-    const bool is_sentence = text.front() == ' ';
-    text.remove_suffix(is_sentence ? 1 : 0);
-    const std::string row = replaced(std::string(text), "\n", is_sentence ? " " : "  ");
-    std::map<int, std::string> sorted;
-    for (const std::string_view each : split(row, is_sentence ? "; " : "  ")) {
-        const std::size_t gap = each.find(' ');
-        sorted[std::stoi(std::string(each))] = item(each.substr(0, gap), each.substr(gap + 1));
-    }
+std::string description(const command_table& table) {
     std::string result;
-    for (const auto& [number, each] : sorted)
-        result += each;
+    for (const auto& paragraphs : {table.help.description, value_notes(table)})
+        for (const std::string_view each : paragraphs)
+            result += ".PP\n" + prose(each) + "\n";
     return result;
+}
+
+std::string environment(const command_table& table) {
+    const option* const example = table.find("--url-file");
+    if (example == nullptr)
+        return {};
+    return item("AMQP_URL", "The URL of the broker, unless an option gives it.") +
+           item("TASKWIRE_<OPTION>",
+                fmt::format("The value of an option that is not on the command line, such as {}. "
+                            "It overrides the --config file, in which the section [{}] applies to "
+                            "this command.",
+                            environment_name(*example), table.section));
 }
 
 std::string options(const command_table& table) {
@@ -85,7 +75,7 @@ std::string options(const command_table& table) {
         for (const option& each : group.options)
             result += fmt::format(
                 ".TP\n\\fB{}\\fR{}\n{}\n", replaced(roff(each.names), ",", "\\fR, \\fB"),
-                each.is_flag() ? "" : " \\fI" + each.value.name + "\\fR", prose(each.help()));
+                each.is_flag() ? "" : " \\fI" + each.value.name + "\\fR", prose(each.long_help()));
     }
     return result;
 }
@@ -97,51 +87,34 @@ std::string in_capitals(std::string_view text) {
     return result;
 }
 
-/// The paragraphs of the help, by the section that their first words point to.
-std::map<std::string, std::string> sort_paragraphs(const command_table& table) {
-    std::map<std::string, std::string> result;
-    const std::string all = table.introduction + "\n" + table.ending;
-    for (const std::string_view text : split(all, "\n\n")) {
-        const std::string label = in_capitals(text.substr(0, text.find(':')));
-        const std::string_view rest = text.substr(text.find(':') + 1);
-        if (label == "USAGE")
-            result["SYNOPSIS"] += synopsis(commands(rest));
-        else if (label == "EXIT STATUS")
-            result[label] += statuses(rest);
-        else if (label == "EXAMPLES" || text.starts_with(table.name + " "))
-            result["EXAMPLES"] += commands(label == "EXAMPLES" ? rest : text);
-        else if (!text.ends_with(table.summary))
-            result["DESCRIPTION"] += ".PP\n" + prose(text) + "\n";
-    }
-    return result;
-}
-
 } // namespace
 
-std::string man_page(const command_table& table, const std::vector<std::string>& others) {
+std::string man_page(const command_table& table, const std::vector<command_table>& subcommands) {
     const std::string name = page_name(table);
-    auto sections = sort_paragraphs(table);
-    sections["NAME"] = roff(name + " - " + table.summary) + "\n";
-    sections["OPTIONS"] = options(table);
-    if (const option* const example = table.find("--url-file"))
-        sections["ENVIRONMENT"] =
-            item("AMQP_URL", "the broker, unless an option names it") +
-            item("TASKWIRE_<OPTION>",
-                 fmt::format(
-                     "an option that is not among the arguments, such as {}; it wins over the "
-                     "file of --config, where [{}] begins the lines for this tool alone",
-                     environment_name(*example), table.section));
-    for (const std::string& each : others)
-        if (each != name)
-            sections["SEE ALSO"] += fmt::format(".BR {} (1),\n", roff(each));
-    sections["SEE ALSO"] += ".BR taskwire (7)\n";
+    std::string list;
+    std::string see_also = table.name.empty() ? "" : ".BR taskwire (1),\n";
+    for (const command_table& each : subcommands) {
+        if (table.name.empty())
+            list += item(each.name, each.help.summary);
+        if (each.name != table.name)
+            see_also += fmt::format(".BR {} (1),\n", roff(page_name(each)));
+    }
     std::string page =
         fmt::format(".\\\" {}\n.TH {} 1 \"\" taskwire \"taskwire manual\"\n.nh\n.ad l\n", origin,
                     roff(in_capitals(name)));
-    for (const char* title : {"NAME", "SYNOPSIS", "DESCRIPTION", "EXAMPLES", "OPTIONS",
-                              "EXIT STATUS", "ENVIRONMENT", "SEE ALSO"})
-        if (sections.contains(title))
-            page += fmt::format(".SH {}\n{}", title, sections.at(title));
+    const std::pair<const char*, std::string> sections[] = {
+        {"NAME", roff(fmt::format("{} - {}\n", name, table.help.summary))},
+        {"SYNOPSIS", synopsis(table)},
+        {"DESCRIPTION", description(table)},
+        {"SUBCOMMANDS", list},
+        {"EXAMPLES", items(table.help.examples)},
+        {"OPTIONS", options(table)},
+        {"EXIT STATUS", items(table.help.statuses)},
+        {"ENVIRONMENT", environment(table)},
+        {"SEE ALSO", see_also + ".BR taskwire (7)\n"}};
+    for (const auto& [title, text] : sections)
+        if (!text.empty())
+            page += fmt::format(".SH {}\n{}", title, text);
     return page;
 }
 

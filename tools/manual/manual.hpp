@@ -9,11 +9,15 @@
 /// What is written from the tables of options, besides --help.
 namespace taskwire::tools::manual {
 
-/// The command lines of one program: its own first, then those of its subcommands.
-using program = std::vector<command_table>;
+/// `taskwire`, or one of the links to it.
+struct program {
+    std::string name;
+    command_table own;
+    std::vector<command_table> subcommands;
+};
 
-/// In roff, for section 1. `others`: the names of all pages there.
-std::string man_page(const command_table& table, const std::vector<std::string>& others);
+/// In roff, for section 1. `subcommands` are all that `taskwire` has.
+std::string man_page(const command_table& table, const std::vector<command_table>& subcommands);
 
 std::string bash_completion(const program& tool);
 std::string zsh_completion(const program& tool);
@@ -28,9 +32,9 @@ inline std::string replaced(std::string text, std::string_view old, std::string_
     return text;
 }
 
-/// taskwire-worker-failed
+/// taskwire-failed
 inline std::string page_name(const command_table& table) {
-    return replaced(table.name, " ", "-");
+    return replaced(table.command(), " ", "-");
 }
 
 } // namespace taskwire::tools::manual

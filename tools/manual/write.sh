@@ -19,5 +19,5 @@ END
     for page in task-life commands failures; do
         sed -E 's/^# .*/\U&/' "$docs/$page.md" | lowdown -Tman --out-no-smarty --nroff-nolinks
     done
-    printf '%s\n' '.SH SEE ALSO' '.BR taskwire\-producer (1),' '.BR taskwire\-worker (1)'
+    printf '%s\n' '.SH SEE ALSO' '.BR taskwire (1),' '.BR taskwire\-producer (1),' '.BR taskwire\-worker (1)'
 } >share/man/man7/taskwire.7

@@ -22,8 +22,8 @@ set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_LIST_DIR}/debian/)
 set(CPACK_DEBIAN_TOOLS_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_TOOLS_DESCRIPTION
-    "The producer puts tasks into a queue and awaits their confirms. The worker
-runs a command for each, tries failed ones again, and loses none.")
+    "taskwire producer publishes tasks to a queue and waits for their confirms.
+taskwire worker runs a command for each task, and retries it if it fails.")
 
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libtaskwire-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)

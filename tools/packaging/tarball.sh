@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Packs the static programs of a build folder with their manual, completions and unit.
+# Packs the static program of a build folder with its links, manual, completions and unit.
 # Usage: tarball.sh BUILD ARCHITECTURE OUTPUT_FOLDER
 set -euo pipefail
 build=$1
@@ -9,7 +9,7 @@ trap 'rm -r "$stage"' EXIT
 
 cmake --build "$build" --target static
 cmake --install "$build" --component tools --prefix "$stage/$name"
-cp "$build"/tools/static/taskwire-* "$stage/$name/bin"
+cp "$build"/tools/static/taskwire "$stage/$name/bin"
 "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" libasio-dev libcli11-dev libfmt-dev \
     nlohmann-json3-dev libssl-dev libc6 libstdc++6
 tar -C "$stage" --sort=name --owner=0 --group=0 --mode=u=rwX,go=rX -czf "$3/$name.tar.gz" "$name"

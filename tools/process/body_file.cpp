@@ -15,7 +15,7 @@ system_failure body_file::write(const std::string& prefix, std::string_view body
     std::string path = prefix + "XXXXXX";
     const unique_fd file(::mkostemp(path.data(), O_CLOEXEC));
     if (!file)
-        return {errno, "no file in $TMPDIR, /tmp or /dev/shm"};
+        return {errno, "cannot create a file in $TMPDIR, /tmp or /dev/shm"};
     path_ = path;
     const bool is_written = write_all(file.get(), body) && write_all(file.get(), end);
     return is_written ? system_failure{} : system_failure{errno, "write"};

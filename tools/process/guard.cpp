@@ -22,6 +22,8 @@ namespace taskwire::tools {
 
 namespace {
 
+constexpr std::size_t arguments_size_max = std::size_t{16} << 20U;
+
 void delete_files(const std::filesystem::path& prefix) {
     std::error_code ignored;
     const std::string name = prefix.filename();
@@ -36,8 +38,11 @@ void delete_files(const std::filesystem::path& prefix) {
 void rename_this_process() {
     constexpr std::string_view name = "taskwire-guard";
     ::prctl(PR_SET_NAME, name.data());
+    std::string arguments; // they lie one behind the other, from argv[0] on
+    if (read_file("/proc/self/cmdline", arguments_size_max, arguments) || arguments.empty())
+        arguments.resize(std::strlen(program_invocation_name) + 1);
     std::string shown(name);
-    shown.resize(std::strlen(program_invocation_name)); // argv[0]
+    shown.resize(arguments.size() - 1);
     std::copy(shown.begin(), shown.end(), program_invocation_name);
 }
 
@@ -48,7 +53,7 @@ guard::guard(const std::string& file_prefix) {
                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     int ends[2];
     if (memory == MAP_FAILED || ::pipe2(ends, O_CLOEXEC) != 0)
-        throw std::system_error(errno, std::generic_category(), "cannot prepare for commands");
+        throw std::system_error(errno, std::generic_category(), "cannot set up the guard process");
     sessions_ = new (memory) session_table{};
     const unique_fd its_end(ends[0]);
     alive_.reset(ends[1]);

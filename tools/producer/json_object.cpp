@@ -91,9 +91,9 @@ class object_splitter {
 
     bool start_object(std::size_t /*size*/) { return enter(true); }
     bool start_array(std::size_t /*size*/) {
-        return depth_ > 0
-                   ? enter(false)
-                   : refuse("an array is no task; `jq -c '.[]'` makes a line of each element");
+        return depth_ > 0 ? enter(false)
+                          : refuse("a task must be an object, not an array; `jq -c '.[]'` prints "
+                                   "each element on its own line");
     }
     bool end_object() { return leave(); }
     bool end_array() { return leave(); }

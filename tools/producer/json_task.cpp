@@ -108,7 +108,8 @@ std::optional<line_fault> json_task_reader::read(std::string_view line) {
             return line_fault{delivery->at, fmt::format(R"("delivery": {})", fault)};
     for (json_member& each : object_.members) {
         const bool is_first = object_.find(each.name) == &each;
-        if (const std::string fault = is_first ? read_member(each) : "comes twice"; !fault.empty())
+        if (const std::string fault = is_first ? read_member(each) : "is given twice";
+            !fault.empty())
             return line_fault{
                 each.at,
                 fmt::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
@@ -256,7 +257,8 @@ std::optional<line_fault> json_task_reader::check_whole() const {
         return std::nullopt;
     if (own_.properties.expiration)
         return line_fault{
-            timed_at_, "a delay and a ttl exclude each other: a task that has waited keeps no ttl"};
+            timed_at_,
+            "a delay and a ttl cannot be combined, because a delayed task loses its ttl"};
     if (std::string fault = fault_of_delay(options_, "a delay"); !fault.empty())
         return line_fault{timed_at_, std::move(fault)};
     return std::nullopt;

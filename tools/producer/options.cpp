@@ -3,6 +3,7 @@
 #include <broker/work_queue_name.hpp>
 #include <cli/takes.hpp>
 #include <producer/delimiter.hpp>
+#include <producer/help_text.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
@@ -20,40 +21,6 @@ namespace {
 
 constexpr std::uint64_t body_size_max_default = std::uint64_t{128} << 20U;
 
-constexpr const char* usage_text =
-    R"(usage: taskwire-producer [OPTIONS] QUEUE BODY...           each BODY is one task
-       taskwire-producer [OPTIONS] QUEUE [-] < FILE        each line is one task
-       taskwire-producer [OPTIONS] QUEUE -f FILE...        each file is one task
-       taskwire-producer [OPTIONS] -e EXCHANGE -r KEY ...  through an exchange instead of QUEUE
-)";
-
-constexpr const char* introduction =
-    R"(
-Publishes tasks to RabbitMQ and waits until the broker has confirmed each of them.
-
-examples:
-  taskwire-producer mails '{"to": "ann@example.org"}'     one task
-  seq 1000 | taskwire-producer --create numbers           one task a line; create the queue
-  taskwire-producer --create mails                        on a terminal: only create the queue
-  find . -name '*.jpg' -print0 | taskwire-producer -0 images
-  taskwire-producer images -f *.jpg                       the files' contents
-  taskwire-producer --delay 10m mails "$reminder"         not before ten minutes have passed
-  taskwire-producer -e events -r user.created '{"id":7}'  through an exchange
-  taskwire-producer --jsonl mails < tasks.jsonl           lines like {"body":"hi","delay":"5m"}
-  taskwire-producer --rejects left.txt mails < all.txt    keep what was not confirmed
-)";
-
-constexpr const char* ending = R"(
-TIME is like 250ms, 10s or 10, 5m, 1h, 2d; SIZE like 100, 64K, 16M. `--` ends the options.
-
-exit status:
-  0 all confirmed                     69 no broker
-  1 some returned, nacked, refused    75 some unknown, or not all of the input was read
- 64 wrong usage                       77 login or permission refused
- 65 a bad line of --jsonl             78 queue or exchange missing or unusable
- 66 no such file
-)";
-
 /// What the parser fills and check() turns into producer_options.
 struct raw_options {
     bool lines = false;
@@ -70,55 +37,69 @@ option_group input_options(producer_options& out, raw_options& raw) {
     record_options& records = out.records;
     records.size_max = body_size_max_default;
     return {
-        "Tasks",
-        {{"-l,--lines", takes::nothing(raw.lines), "each line of stdin is one task (default)"},
-         {"-0,--null", takes::nothing(raw.null), "stdin holds tasks that end in NUL"},
-         {"-d,--delimiter", takes::text("STRING", raw.delimiter),
-          "stdin holds tasks that end in STRING, such as ';' or '\\0'; escapes are those of xargs"},
-         {"-w,--whole", takes::nothing(raw.whole), "all of stdin is one task"},
+        "Input",
+        {{"-l,--lines", takes::nothing(raw.lines),
+          "Publish each line of stdin as a task (the default)"},
+         {"-0,--null", takes::nothing(raw.null), "Split stdin at NUL bytes instead of newlines"},
+         {"-d,--delimiter", takes::text("STRING", raw.delimiter), "Split stdin at STRING",
+          "STRING can have the escapes of xargs, such as '\\t' or '\\0'."},
+         {"-w,--whole", takes::nothing(raw.whole), "Publish all of stdin as one task"},
          {"--jsonl", takes::nothing(out.jsonl),
-          "each line of stdin is a JSON object: body or body_base64, and any of id, headers, "
-          "priority, routing_key, delay, at, ttl, type, correlation_id, reply_to, content_type, "
-          "app_id; these win over options"},
+          "Read each task and its properties from a JSON line",
+          "An object has body or body_base64, and any of id, headers, priority, routing_key, "
+          "delay, at, ttl, type, correlation_id, reply_to, content_type and app_id. These fields "
+          "override the options."},
          {"-f,--file", takes::texts("FILE...", raw.files),
-          "each file is one task; its name goes into the header `filename`"},
-         {"--keep-empty", takes::nothing(records.keep_empty), "an empty line is a task, too"},
+          "Publish the content of each file as a task",
+          "The header `filename` has the name of the file."},
+         {"--keep-empty", takes::nothing(records.keep_empty),
+          "Publish empty lines instead of skipping them"},
          {"--max-size",
           takes::parsed("SIZE", records.size_max, parse_size, spell_size(records.size_max)),
-          "refuse tasks that are larger ({default})"}}};
+          "Refuse tasks that are larger than SIZE"}}};
 }
 
 option_group message_options(producer_options& out, raw_options& raw) {
     task_properties& task = out.properties;
     const takes::choices<id_choice> ids{
         {"uuid", id_choice::uuid}, {"sha256", id_choice::sha256}, {"line", id_choice::line}};
-    return {"Messages",
-            {{"-e,--exchange", takes::text_or_empty("EXCHANGE", raw.exchange),
-              "publish through an exchange ('': the default one); there is no QUEUE"},
-             {"-r,--routing-key", takes::text_or_empty("KEY", out.routing_key),
-              "the key for it; some exchanges need none ('')"},
-             {"-H,--header", takes::texts("K=V", raw.headers), "a header; repeat it for more"},
-             {"--type", takes::text("TEXT", task.type), "what kind of task it is"},
-             {"--content-type", takes::text("TEXT", task.content_type), "such as application/json"},
-             {"--correlation-id", takes::text("TEXT", task.correlation_id), "for whom replies"},
-             {"--reply-to", takes::text("QUEUE", task.reply_to), "where replies go"},
-             {"--app-id", takes::text("TEXT", task.app_id), "who sends it"},
-             {"--cc", takes::texts("QUEUE", task.cc),
-              "a queue that gets it, too (with --exchange: a further key); all readers see it"},
-             {"--bcc", takes::texts("QUEUE", task.bcc), "the same, but no reader sees it"},
-             {"--priority", takes::number(task.priority, {0, 255}),
-              "0 to 255; for quorum queues of RabbitMQ 4, and classic ones with x-max-priority"},
-             {"--ttl", takes::time(task.ttl, parse_ttl),
-              "the broker drops or dead-letters it when it has waited so long"},
-             {"--delay", takes::time(out.delay),
-              "the task does not begin for so long; a worker other than taskwire-worker would "
-              "begin it too early"},
-             {"--at", takes::parsed("WHEN", out.begin_at, parse_begin),
-              "likewise until then: 2026-12-24T18:00Z, or +01:00 for the Z; without it local time"},
-             {"--id", takes::one_of("HOW", out.id, ids),
-              "message id: uuid, sha256 of the body (the same on every run), or line number"},
-             {"--transient", takes::nothing(task.transient),
-              "not to be stored on disk: lost when the broker restarts"}}};
+    return {
+        "Messages",
+        {{"-e,--exchange", takes::text_or_empty("EXCHANGE", raw.exchange),
+          "Publish to an exchange instead of QUEUE", "'' is the default exchange."},
+         {"-r,--routing-key", takes::text_or_empty("KEY", out.routing_key),
+          "Routing key for --exchange", "The default is the empty key, ''."},
+         {"-H,--header", takes::texts("K=V", raw.headers),
+          "Add a header; repeat the option to add more"},
+         {"--type", takes::text("TEXT", task.type), "Set `type`, the kind of task"},
+         {"--content-type", takes::text("TEXT", task.content_type),
+          "Set `content_type`, such as application/json"},
+         {"--correlation-id", takes::text("TEXT", task.correlation_id),
+          "Set `correlation_id`, to match replies to requests"},
+         {"--reply-to", takes::text("QUEUE", task.reply_to),
+          "Set `reply_to`, the queue for replies"},
+         {"--app-id", takes::text("TEXT", task.app_id), "Set `app_id`, the name of the sender"},
+         {"--cc", takes::texts("QUEUE", task.cc), "Also route each task to QUEUE",
+          "With --exchange, QUEUE is an additional routing key. Consumers see it in the CC "
+          "header."},
+         {"--bcc", takes::texts("QUEUE", task.bcc), "Like --cc, but hidden from consumers"},
+         {"--priority", takes::number(task.priority, {0, 255}), "Set the priority, from 0 to 255",
+          "Quorum queues ignore it before RabbitMQ 4.0, distinguish only 0 to 4 from 5 and above "
+          "on 4.0 to 4.2, and have 32 levels from 4.3. A classic queue needs x-max-priority."},
+         {"--ttl", takes::time(task.ttl, parse_ttl),
+          "Expire a task that has waited in the queue for TIME",
+          "The broker drops or dead-letters it."},
+         {"--delay", takes::time(out.delay), "Do not start the task until TIME has passed",
+          "The task must be consumed by taskwire worker. Any other consumer can receive it too "
+          "early."},
+         {"--at", takes::parsed("WHEN", out.begin_at, parse_begin),
+          "Like --delay, but until a point in time",
+          "WHEN is like 2026-12-24T18:00Z or 2026-12-24T18:00+01:00. Without an offset, it is "
+          "local time."},
+         {"--id", takes::one_of("HOW", out.id, ids), "How to choose message ids",
+          "HOW is uuid, sha256 (a hash of the body) or line (the line number)."},
+         {"--transient", takes::nothing(task.transient), "Publish non-persistent messages",
+          "A classic queue loses them when the broker restarts."}}};
 }
 
 option_group delivery_options(producer_options& out, raw_options& raw) {
@@ -126,29 +107,28 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
         return parse_window(text, to.window_count, to.window_bytes);
     };
     const std::string window = fmt::format("{},{}", out.window_count, spell_size(out.window_bytes));
-    return {"Delivery",
-            {{"-W,--window", takes::parsed("N[,SIZE]", out, parse_both, window),
-              "how many tasks, and bytes of them, may be unconfirmed ({default})"},
-             {"--confirm-timeout", takes::time(out.confirm_timeout, parse_positive_duration),
-              "a task not confirmed within that time is unknown ({default})"},
-             {"--stop-on-error", takes::nothing(raw.stop_on_error),
-              "stop at the first task that is refused"},
-             {"--max-errors", takes::number(out.errors_max), "stop when so many are refused"},
-             {"--rejects", takes::text("FILE", out.rejects),
-              "write the tasks that were not confirmed to FILE, to be fed again"},
-             {"--print",
-              takes::one_of("WHAT", out.print,
-                            {{"id", print_choice::id}, {"json", print_choice::json}}),
-              "a line on stdout for each confirmed task, in input order: id or json"}}};
+    return {
+        "Delivery",
+        {{"-W,--window", takes::parsed("N[,SIZE]", out, parse_both, window),
+          "Limit the number and total size of unconfirmed tasks"},
+         {"--confirm-timeout", takes::time(out.confirm_timeout, parse_positive_duration),
+          "How long to wait for a confirm", "After that, the outcome of the task is unknown."},
+         {"--stop-on-error", takes::nothing(raw.stop_on_error),
+          "Stop at the first task that is refused"},
+         {"--max-errors", takes::number(out.errors_max), "Stop after N tasks have been refused"},
+         {"--rejects", takes::text("FILE", out.rejects),
+          "Save unconfirmed tasks in FILE, to publish them again later"},
+         {"--print",
+          takes::one_of("WHAT", out.print,
+                        {{"id", print_choice::id}, {"json", print_choice::json}}),
+          "Print a line for each confirmed task, in input order", "WHAT is id or json."}}};
 }
 
 command_table table_of(producer_options& out, raw_options& raw) {
     command_table table{
-        .name = "taskwire-producer",
-        .summary = "publish tasks to a RabbitMQ queue",
-        .introduction = std::string(usage_text) + introduction,
+        .name = "producer",
+        .help = help_text(),
         .groups = {input_options(out, raw), message_options(out, raw), delivery_options(out, raw)},
-        .ending = ending,
         .only_one = {{"lines", "null", "delimiter", "whole", "jsonl"},
                      {"stop-on-error", "max-errors"},
                      {"delay", "at"}},
@@ -161,9 +141,10 @@ command_table table_of(producer_options& out, raw_options& raw) {
 void check_framing(const command_line& line, const raw_options& raw, producer_options& out) {
     const bool delimited = line.given.contains("--delimiter");
     if (int{raw.lines} + int{raw.null} + int{raw.whole} + int{delimited} > 1)
-        throw usage_error("only one of --lines, --null, --delimiter and --whole makes sense");
+        throw usage_error("give only one of --lines, --null, --delimiter and --whole");
     if (out.jsonl && (raw.null || raw.whole || delimited))
-        throw usage_error("--jsonl reads lines; leave out --null, --delimiter and --whole");
+        throw usage_error(
+            "--jsonl reads lines, so it cannot be combined with --null, --delimiter or --whole");
     out.records.skip_blank = out.jsonl;
     if (raw.null)
         out.records.cut = framing::null;
@@ -187,8 +168,9 @@ void check_properties(const raw_options& raw, producer_options& out) {
             throw usage_error(fmt::format("--header: a name must not be longer than {} bytes",
                                           short_string_size_max));
         if (name == "CC" || name == "BCC")
-            throw usage_error(fmt::format("--header: the broker takes {} as a list only; use --{}",
-                                          name, name == "CC" ? "cc" : "bcc"));
+            throw usage_error(
+                fmt::format("--header: the broker accepts {} only as a list; use --{}", name,
+                            name == "CC" ? "cc" : "bcc"));
     }
 }
 
@@ -199,12 +181,12 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
     if (line.given.contains("--exchange")) {
         out.exchange = raw.exchange;
         if (out.shared.create)
-            throw usage_error("--create makes a QUEUE; with --exchange there is none");
+            throw usage_error("--create needs a QUEUE, so it cannot be combined with --exchange");
     } else {
         if (line.given.contains("--routing-key"))
             throw usage_error("--routing-key needs --exchange");
         if (operands.empty())
-            throw usage_error("QUEUE is missing; see --help");
+            throw usage_error("QUEUE is missing");
         check_queue(operands.front());
         out.queue = operands.front();
         if (out.shared.create)
@@ -240,7 +222,7 @@ void check_delay(producer_options& out) {
         throw usage_error(too_long.what());
     }
     if (out.begin_at && *out.begin_at < std::chrono::system_clock::now())
-        out.shared.warnings.emplace_back("--at is in the past: the tasks may begin at once");
+        out.shared.warnings.emplace_back("--at is in the past: the tasks can start immediately");
 }
 
 void check_delivery(const raw_options& raw, producer_options& out) {
@@ -254,8 +236,8 @@ void check_delivery(const raw_options& raw, producer_options& out) {
 void check_rejects(const producer_options& out) {
     if (!out.rejects.empty() && out.input == input_kind::bodies &&
         !survive_framing(out.bodies, out.records))
-        throw usage_error("--rejects holds a BODY that is empty or has line breaks only with "
-                          "--null --keep-empty");
+        throw usage_error(
+            "--rejects needs --null --keep-empty to save a BODY that is empty or has line breaks");
 }
 
 } // namespace
@@ -275,11 +257,6 @@ std::optional<std::string> parse_producer_options(const std::vector<std::string>
     check_delivery(raw, out);
     check_rejects(out);
     return std::nullopt;
-}
-
-std::string short_help() {
-    return std::string(usage_text) + "\nWithout BODY, tasks come from stdin, which must not be a "
-                                     "terminal. --help tells more.\n";
 }
 
 std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes) {
@@ -305,7 +282,8 @@ std::string parse_window(const std::string& text, std::size_t& count, std::size_
 std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
     std::string fault = parse_duration(text, out);
     if (fault.empty() && out.count() == 0)
-        return "0 drops a task at once, unless a worker waits; without --ttl it never expires";
+        return "0 would drop each task immediately unless a worker is idle; for no expiry, omit "
+               "--ttl";
     return fault;
 }
 
@@ -323,13 +301,13 @@ std::string parse_begin(const std::string& text, std::chrono::system_clock::time
 
 std::string fault_of_delay(const producer_options& options, std::string_view name) {
     if (options.exchange)
-        return fmt::format("{} needs a QUEUE; there is none with --exchange", name);
+        return fmt::format("{} needs a QUEUE, so it cannot be combined with --exchange", name);
     if (options.properties.ttl)
-        return fmt::format("{} and --ttl exclude each other: a task that has waited keeps no --ttl",
+        return fmt::format("{} and --ttl cannot be combined, because a delayed task loses its ttl",
                            name);
     if (!options.properties.cc.empty() || !options.properties.bcc.empty())
-        return fmt::format("{} delays the task for QUEUE only; --cc and --bcc would get "
-                           "it at once",
+        return fmt::format("{} delays the task for QUEUE only; the queues of --cc and --bcc would "
+                           "get it immediately",
                            name);
     return {};
 }

@@ -59,9 +59,6 @@ inline task_start start_of(const producer_options& options) {
 std::optional<std::string> parse_producer_options(const std::vector<std::string>& arguments,
                                                   producer_options& out);
 
-/// The text for a start without tasks and with a terminal as input.
-std::string short_help();
-
 /// Parses `N` or `N,SIZE`. Errors: returns what is wrong, "" if nothing is.
 std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes);
 

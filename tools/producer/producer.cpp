@@ -60,7 +60,7 @@ int producer::run() {
     if (!options_.rejects.empty()) {
         rejects_.open(options_, strand_,
                       {[this](std::error_code why, const std::string& remedy) {
-                           on_output_failure("the file of --rejects", why.message(), remedy);
+                           on_output_failure("the --rejects file", why.message(), remedy);
                        },
                        [this] { changed_.now(); }});
     }

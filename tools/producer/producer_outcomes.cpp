@@ -20,7 +20,7 @@ namespace {
 constexpr std::uint64_t complaints_max = 10;
 constexpr std::chrono::seconds plain_interval{5};
 constexpr const char* run_again =
-    "it is safe to run it again: nothing is lost, some tasks may come twice";
+    "you can run the command again: nothing is lost, but some tasks may be published twice";
 
 std::string label(const tracked_task& task, input_kind input) {
     switch (input) {
@@ -134,7 +134,7 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
         return task_fate::returned;
     case kind::nacked:
         complain(fmt::format(
-            "{}: the broker could not take it; is the queue full, or its node down?", who));
+            "{}: the broker nacked it; the queue may be full, or its node may be down", who));
         return task_fate::nacked;
     case kind::unknown:
     case kind::refused:
@@ -207,7 +207,8 @@ void producer::on_closed(const close_reason& why) {
     } else if (input_ != input_state::finished || tracker_.outstanding() > 0) {
         says_.error(
             fmt::format("{}; {} unconfirmed", what.problem, count_of(tracker_.outstanding())),
-            "it is safe to run it again: nothing is lost, some tasks may come twice");
+            "you can run the command again: nothing is lost, but some tasks may be published "
+            "twice");
     }
     stop();
 }
@@ -222,7 +223,7 @@ void producer::on_blocked(bool blocked, std::string_view reason) {
 void producer::on_stdout_failure(std::error_code fault) {
     if (fault != std::errc::broken_pipe)
         return on_output_failure("stdout", fault.message());
-    says_.warning("nobody reads stdout any more; publishing goes on");
+    says_.warning("the reader of stdout has gone away; publishing continues");
     changed_.now();
 }
 
@@ -238,7 +239,7 @@ void producer::complain(const std::string& text, const std::string& remedy) {
     if (complaints_ <= complaints_max || says_.verbosity() >= 1)
         says_.error(text, remedy);
     else if (complaints_ == complaints_max + 1)
-        says_.error("… further tasks are not named; -v names all");
+        says_.error("… more tasks were not confirmed; -v lists them all");
 }
 
 void producer::fail(const advice& what) {
@@ -254,7 +255,7 @@ void producer::on_signal(int number) {
         return;
     }
     if (tracker_.outstanding() > 0)
-        says_.info(fmt::format("waiting for {} to be confirmed; once more quits at once",
+        says_.info(fmt::format("waiting for {} to be confirmed; a second signal exits immediately",
                                count_of(tracker_.outstanding())));
     stop();
 }
@@ -296,10 +297,10 @@ std::string producer::describe_unread() const {
         return fmt::format("stopped; {} not sent", count_of(*total_ - last_line_));
     const std::uint64_t complete = last_line_ - (is_line_cut_ ? 1 : 0);
     if (const std::uint64_t unsent = tracker_.counts().unsent; unsent > 0)
-        return fmt::format("stopped; {} that had been read can be found in {}; what follows "
+        return fmt::format("stopped; {} that had been read can be found in {}; the input after "
                            "line {} was not read",
                            count_of(unsent), options_.rejects, complete);
-    return complete > 0 ? fmt::format("stopped after line {}; what follows was not sent", complete)
+    return complete > 0 ? fmt::format("stopped after line {}; the rest was not sent", complete)
                         : "stopped before the first line; nothing was sent";
 }
 
@@ -311,7 +312,7 @@ bool producer::needs_old_rejects() const {
 }
 
 void producer::finish_outputs() {
-    const char* const nobody = "nobody reads it; the rest is lost";
+    const char* const nobody = "it is not being read, so the remaining output is lost";
     if (output_) {
         output_->finish(std::chrono::milliseconds::zero());
         if (output_->pending() > 0)
@@ -319,7 +320,7 @@ void producer::finish_outputs() {
     }
     rejects_.finish(needs_old_rejects());
     if (rejects_.pending() > 0)
-        on_output_failure("the file of --rejects", nobody);
+        on_output_failure("the --rejects file", nobody);
     if (rejects_.lost() > 0)
         says_.error(fmt::format("{} that were not confirmed are not in {}",
                                 count_of(rejects_.lost()), options_.rejects));

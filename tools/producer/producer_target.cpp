@@ -102,7 +102,8 @@ asio::awaitable<void> producer::prepare_rungs(task_start start,
             const bool is_forbidden = fault.code() == reply_code::access_refused;
             if (!is_forbidden)
                 throw;
-            says_.detail(fmt::format("may not declare '{}'; using what is there", rung.name()));
+            says_.detail(fmt::format("no permission to declare '{}'; using the existing queue",
+                                     rung.name()));
         }
         if (!difference.empty()) {
             fail(advise(reply_code::precondition_failed, difference,
@@ -172,14 +173,13 @@ asio::awaitable<void> producer::look_for_moved_tasks() {
         const std::string failed_queue = failed_queue_of(options_.queue);
         const auto failed = co_await count_ready(client_, failed_queue);
         if (work->ready + failed.value_or(0) >= confirmed)
-            says_.warning(
-                fmt::format("'{}' holds only {} of {} tasks; '{}' has the others, where they "
-                            "do not run: a policy with a length limit moves them; this one "
-                            "does not: {}",
-                            options_.queue, work->ready, confirmed, failed_queue,
-                            safe_policy(options_.queue, context_.vhost)));
+            says_.warning(fmt::format(
+                "'{}' holds only {} of {} tasks; a policy with a length limit moved the others to "
+                "'{}', where they do not run; this policy prevents that: {}",
+                options_.queue, work->ready, confirmed, failed_queue,
+                safe_policy(options_.queue, context_.vhost)));
     } catch (const error& fault) {
-        says_.detail(fmt::format("cannot look at '{}': {}", options_.queue, fault.what()));
+        says_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
     }
 }
 

@@ -65,7 +65,7 @@ void rejects_file::open(const producer_options& options, const asio::any_io_exec
                         handlers tell) {
     const std::string& path = options.rejects;
     if (is_input(options, path))
-        throw usage_error(fmt::format("--rejects: {} is the input, too", path));
+        throw usage_error(fmt::format("--rejects: {} is also the input", path));
     tell_ = std::move(tell);
     is_from_pipe_ = options.input == input_kind::standard_input && is_pollable(STDIN_FILENO);
     std::error_code fault;
@@ -165,7 +165,7 @@ void rejects_file::finish(bool needs_old) {
     if (const std::error_code fault = kept_->finish(needs_old))
         tell_.on_failure(fault, kept_->name().empty()
                                     ? std::string()
-                                    : "what was not confirmed is in " + kept_->name());
+                                    : "the unconfirmed tasks are in " + kept_->name());
 }
 
 } // namespace taskwire::tools::producer

@@ -1,6 +1,7 @@
 #include <producer/run.hpp>
 
 #include <cli/console.hpp>
+#include <cli/help.hpp>
 #include <cli/usage_error.hpp>
 #include <io/descriptor.hpp>
 #include <producer/options.hpp>
@@ -20,7 +21,7 @@ namespace {
 /// What cannot be read or written would look like a success.
 void check_standard_descriptors(const producer_options& options) {
     if (options.input == input_kind::standard_input && was_closed(STDIN_FILENO))
-        throw usage_error("stdin is closed; without BODY and --file the tasks come from there");
+        throw usage_error("stdin is closed; give a BODY or --file, or pipe tasks to stdin");
     if (options.print != print_choice::none && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; the lines of --print would be lost");
 }
@@ -36,32 +37,32 @@ void check_files(const producer_options& options) {
 }
 
 int show_short_help() {
-    std::fputs(short_help().c_str(), stderr);
+    std::fputs(render_short_help(manual_table()).c_str(), stderr);
     return to_int(exit_code::usage);
 }
 
 } // namespace
 
-int run(const std::vector<std::string>& arguments) {
-    if (arguments.empty())
+int run(const invocation& call) {
+    if (call.arguments.empty())
         return show_short_help();
     producer_options options;
-    if (const auto text = parse_producer_options(arguments, options)) {
+    if (const auto text = parse_producer_options(call.arguments, options)) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
     const bool is_terminal =
         options.input == input_kind::standard_input && ::isatty(STDIN_FILENO) == 1;
     if (is_terminal && !options.may_only_create)
-        return show_short_help();
+        throw usage_error("no tasks to publish: give a BODY, or pipe tasks to stdin");
     if (is_terminal) {
         options.input = input_kind::bodies; // there are none
         options.rejects.clear();            // a run without tasks would empty that file
     }
     check_standard_descriptors(options);
-    const connect_options to = resolve(options.shared, tool);
+    const connect_options to = resolve(options.shared, call.tool);
     check_files(options);
-    console out(tool, options.shared, to);
+    console out(call.tool, options.shared, to);
     if (is_terminal)
         out.says.info("stdin is a terminal, so no tasks are read");
     return producer(out.io, options, to, out.says).run();

@@ -1,13 +1,10 @@
 #pragma once
 
-#include <string>
-#include <vector>
+#include <cli/program.hpp>
 
 namespace taskwire::tools::producer {
 
-inline constexpr const char* tool = "taskwire-producer";
-
-/// All of the tool behind main(): returns the exit status, or throws what `run_program` tells.
-int run(const std::vector<std::string>& arguments);
+/// `taskwire producer`: returns the exit status, or throws what `run_program` reports.
+int run(const invocation& call);
 
 } // namespace taskwire::tools::producer

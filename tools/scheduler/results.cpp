@@ -27,7 +27,7 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
         return finish(which, {*which.abandoned_as}, result.exit_status);
     switch (result.status) {
     case run_status::done_then_drain:
-        ask_for_drain(which, "asked for it with " + result.error, result.exit_status);
+        ask_for_drain(which, "requested this with " + result.error, result.exit_status);
         [[fallthrough]];
     case run_status::done:
         return complete(which, {task_outcome::done, result.wall_time}, result, {});
@@ -56,7 +56,7 @@ void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
                                         : result.status == run_status::done && !is_terminated;
     const task& first = tasks_.at(members.front());
     if (asks_for_drain) {
-        ask_for_drain(first, "asked for it with " + result.error, result.exit_status);
+        ask_for_drain(first, "requested this with " + result.error, result.exit_status);
     } else if (!is_done && !is_terminated) {
         emit(first, {.kind = event_kind::batch_failed,
                      .error = result.error,

@@ -101,7 +101,7 @@ std::string property_builder::describe_largest_header() const {
     if (largest == common_.headers.end())
         return {};
     return fmt::format("its header '{}' has {} bytes; all headers of a task must fit into one "
-                       "frame, which is mostly 131072 bytes",
+                       "frame, which is usually 131072 bytes",
                        largest->first, largest->second.size());
 }
 

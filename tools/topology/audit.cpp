@@ -22,7 +22,7 @@ namespace {
 
 /// The user may not read the queue, so its zero is no proof.
 std::string doubt(const std::string& queue) {
-    return fmt::format("nobody can tell whether tasks are in '{}': you may not read it", queue);
+    return fmt::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
 }
 
 std::vector<retry_priority> priorities_of(const topology_options& options) {
@@ -157,22 +157,22 @@ asio::awaitable<void> audit::prune() {
     for (const rung& each : unused)
         say_.info(fmt::format("'{}' is not in use; tasks in it: {}", each.name, each.tasks));
     if (unused.empty()) {
-        say_.info(fmt::format("no unused rung of '{}' was found", options_.queue));
+        say_.info(fmt::format("'{}' has no unused retry queues", options_.queue));
         co_return;
     }
     if (!options_.is_confirmed) {
-        say_.info("nothing is deleted; when all producers and workers are stopped, add --yes");
+        say_.info("nothing was deleted; stop all producers and workers, then add --yes");
         co_return;
     }
     std::string obstacle = co_await find_obstacle(unused);
     if (obstacle.empty()) {
-        say_.info(fmt::format("looking once more in {}", spell_duration(options_.settle_time)));
+        say_.info(fmt::format("checking again in {}", spell_duration(options_.settle_time)));
         asio::steady_timer pause(strand_, options_.settle_time);
         co_await pause.async_wait(asio::use_awaitable);
         obstacle = co_await find_obstacle(unused);
     }
     if (!obstacle.empty()) {
-        fail({"nothing is deleted: " + obstacle, "", exit_code::temporary});
+        fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
         co_return;
     }
     for (const rung& each : unused) {
@@ -204,14 +204,15 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused() {
 asio::awaitable<std::string> audit::find_obstacle(std::vector<rung> unused) {
     const queue_answer work = co_await survey(carrier_, options_.queue);
     if (std::holds_alternative<no_such_queue>(work))
-        co_return fmt::format("there is no queue '{}', and tasks may wait for it", options_.queue);
+        co_return fmt::format("queue '{}' does not exist, and tasks may be waiting to return to it",
+                              options_.queue);
     if (const auto* none = std::get_if<no_count>(&work))
         co_return none->why;
     const auto counts = std::get<queue_counts>(work);
     if (counts.consumers > 0)
-        co_return fmt::format("workers consume '{}'", options_.queue);
+        co_return fmt::format("'{}' has consumers", options_.queue);
     if (counts.ready > 0) {
-        co_return fmt::format("'{}' holds tasks, and may be full; work on them first",
+        co_return fmt::format("'{}' holds tasks and may be full; process them first",
                               options_.queue);
     }
     if (!counts.is_proven)
@@ -231,7 +232,7 @@ asio::awaitable<std::string> audit::find_tasks(std::string name) {
         co_return none->why;
     const auto* counts = std::get_if<queue_counts>(&answer);
     if (counts != nullptr && counts->ready > 0)
-        co_return fmt::format("tasks wait in '{}'", name);
+        co_return fmt::format("tasks are waiting in '{}'", name);
     co_return counts == nullptr || counts->is_proven ? std::string{} : doubt(name);
 }
 

@@ -14,15 +14,14 @@
 
 namespace taskwire::tools::topology {
 
-int run(const std::vector<std::string>& arguments) {
+int run(const invocation& call) {
     topology_options options;
-    if (const auto text = parse_topology_options(arguments, options)) {
+    if (const auto text = parse_topology_options(call.arguments, options)) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    constexpr const char* tool = "taskwire-worker";
-    const connect_options to = resolve(options.shared, tool);
-    console out(tool, options.shared, to);
+    const connect_options to = resolve(options.shared, call.tool);
+    console out(call.tool, options.shared, to);
     audit look(out.io, options, to, out.says);
     const int status = look.run();
     if (!write_all(STDOUT_FILENO, look.text())) {

@@ -63,7 +63,7 @@ std::string parse_positive_duration(std::string_view text, std::chrono::millisec
     if (!fault.empty())
         return fault;
     if (found.count() == 0)
-        return "it must not be 0";
+        return "must not be 0";
     out = found;
     return {};
 }

@@ -16,7 +16,7 @@ std::string parse_number(std::string_view text, number_range range, std::uint64_
         return {};
     }
     return range.max == number_range{}.max
-               ? fmt::format("'{}' is not a number from {} on", text, range.min)
+               ? fmt::format("'{}' is not a number of at least {}", text, range.min)
                : fmt::format("'{}' is not a number from {} to {}", text, range.min, range.max);
 }
 

@@ -132,8 +132,9 @@ void command_run::terminate() {
 void command_run::on_child_end(const child_result& result) {
     context_.watchdog.on_command_end();
     if (result.output_abandoned) {
-        context_.log.warning_once("a process that a command has left behind keeps its stdout or "
-                                  "stderr open; redirect them, or each such task takes longer");
+        context_.log.warning_once(
+            "a command left a background process that keeps its stdout or stderr open; redirect "
+            "that output, or each such task takes longer");
     }
     const scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
     child_ = {}; // it owns the result

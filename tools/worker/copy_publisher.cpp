@@ -169,7 +169,7 @@ publish_result copy_publisher::judge_return(const target& where) {
     if (!where.failure) // a delayed task must not go to the failed queue instead
         return why.code == exit_code::no_permission ? refuse(why) : publish_result::failed;
     if (!std::exchange(has_told_of_rungs_, true))
-        say_.warning(fmt::format("tasks that fail are not tried again, but kept in {}: {}{}{}",
+        say_.warning(fmt::format("failed tasks cannot be retried, and go straight to {}: {}{}{}",
                                  queues_.failed, why.problem, why.remedy.empty() ? "" : "; ",
                                  why.remedy));
     return publish_result::no_retry_queue;
@@ -195,7 +195,7 @@ asio::awaitable<bool> copy_publisher::declare_once(target where) {
     if (!queues_.may_create) {
         if (where.to == place::retry_queue)
             refused_.insert_or_assign(queue, advice{fmt::format("queue '{}' does not exist", queue),
-                                                    "leave out --must-exist to have it created",
+                                                    "remove --must-exist to have it created",
                                                     exit_code::configuration});
         co_return true;
     }
@@ -229,9 +229,9 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
             throw;
         refusal = advise(fault, context(queue));
         if (is_forbidden)
-            refusal->remedy = fmt::format("an administrator can declare it: see taskwire-worker "
-                                          "topology --print ctl {}",
-                                          shell_operands({queues_.work}));
+            refusal->remedy =
+                fmt::format("an administrator can declare it: see taskwire topology --print ctl {}",
+                            shell_operands({queues_.work}));
     }
     refused_.insert_or_assign(queue, *refusal);
     co_return std::string{};
@@ -242,12 +242,12 @@ asio::awaitable<void> copy_publisher::check_permission() {
         const message_copy nothing({}, {}, {});
         const auto outcome = co_await by_.publish({}, nothing, {});
         if (outcome.code() == reply_code::access_refused)
-            say_.warning(fmt::format(
-                "{}: the first task that fails will end the worker, because no copy of it can be "
-                "kept",
-                advise(outcome.code(), outcome.text(), context(queues_.work)).problem));
+            say_.warning(
+                fmt::format("{}: the worker will exit when a task fails, because it cannot move "
+                            "the task to another queue",
+                            advise(outcome.code(), outcome.text(), context(queues_.work)).problem));
     } catch (const error& fault) {
-        say_.detail(fmt::format("cannot ask whether publishing is allowed: {}", fault.what()));
+        say_.detail(fmt::format("cannot check the permission to publish: {}", fault.what()));
     }
     co_await by_.rest(); // it may be long until it is needed
 }
@@ -261,7 +261,7 @@ void copy_publisher::tell(const target& where, const std::string& problem) {
             ? fmt::format("cannot put tasks at the end of '{}': {}; requeueing them, "
                           "which the broker may count as failed deliveries",
                           queue, problem)
-            : fmt::format("cannot keep a failed task in {} yet: {}; trying again", queue, problem));
+            : fmt::format("cannot move a task to {} yet: {}; trying again", queue, problem));
 }
 
 } // namespace taskwire::tools::worker

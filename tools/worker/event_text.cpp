@@ -35,14 +35,16 @@ event_line describe_failure(const scheduling::task_event& what, const event_cont
         return {event_level::warning, fmt::format("{}; attempt {} in {}", problem, what.count,
                                                   format_duration(what.time))};
     case kind::kept:
-        return {event_level::error, fmt::format("{}; kept in {}", problem, where.failed_queue)};
+        return {event_level::error, fmt::format("{}; moved to {}", problem, where.failed_queue)};
     case kind::batch_failed:
-        return {event_level::warning, fmt::format("a batch of {} tasks failed: {}; each runs alone",
-                                                  what.count, what.error)};
+        return {event_level::warning,
+                fmt::format("a batch of {} tasks failed: {}; running them one by one", what.count,
+                            what.error)};
     case kind::dropped:
         return {event_level::error, problem + "; dropped"};
     default:
-        return {event_level::warning, problem + "; no copy of it could be kept, so it goes back"};
+        return {event_level::warning,
+                problem + "; it could not be moved to another queue, so it is requeued"};
     }
 }
 
@@ -52,15 +54,15 @@ event_line describe_long_run(const scheduling::task_event& what, const event_con
                     format_duration(what.time), format_duration(where.ack_deadline));
     return {event_level::warning,
             problem + (what.kind == kind::leased
-                           ? ", so a queue of its own keeps it until it ends"
-                           : ", and the run is lost. Without --must-exist a queue of its own would "
-                             "keep it")};
+                           ? ", so it is held in a lease queue until it finishes"
+                           : ", which interrupts this attempt; remove --must-exist to allow a "
+                             "lease queue to hold it")};
 }
 
 event_line describe_lease(const scheduling::task_event& what) {
     switch (what.kind) {
     case kind::lease_held:
-        return {event_level::detail, fmt::format("a long task is kept in '{}'", what.lease_queue)};
+        return {event_level::detail, fmt::format("a long task is held in '{}'", what.lease_queue)};
     case kind::lease_sole:
         return {event_level::detail, fmt::format("only '{}' has the task now", what.lease_queue)};
     case kind::lease_doubtful:
@@ -82,26 +84,26 @@ event_line describe_return(const scheduling::task_event& what) {
     switch (what.kind) {
     case kind::runs_lost:
         return {event_level::detail,
-                fmt::format("{}: {} of its runs ended without a result",
+                fmt::format("{}: {} of its attempts were interrupted",
                             what.task_id.empty() ? "a task" : "task " + what.task_id, what.count)};
     case kind::known_as_done:
         return {event_level::detail,
-                fmt::format("task {}: delivered again, but it is done", what.task_id)};
+                fmt::format("task {}: redelivered, but already done", what.task_id)};
     case kind::runs_already:
         return {event_level::detail,
-                fmt::format("task {}: delivered again while it runs", what.task_id)};
+                fmt::format("task {}: redelivered while it is running", what.task_id)};
     case kind::acknowledged_later:
         return {event_level::detail,
-                fmt::format("task {} is done; it is acknowledged when it is delivered again",
+                fmt::format("task {} is done; it will be acknowledged when it is redelivered",
                             what.task_id)};
     case kind::runs_again:
-        return {event_level::warning,
-                fmt::format("task {} is done, but its channel has closed: it will be delivered "
-                            "again",
-                            what.task_id)};
+        return {
+            event_level::warning,
+            fmt::format("task {} is done, but its channel has closed, so it will be redelivered",
+                        what.task_id)};
     default:
         return {event_level::warning,
-                fmt::format("task {} {}; its queue was deleted meanwhile", what.task_id,
+                fmt::format("task {} {}; its queue was deleted while it ran", what.task_id,
                             what.count > 0 ? "has ended" : "was terminated")};
     }
 }
@@ -128,10 +130,12 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return {event_level::warning, fmt::format("task {}: {}; trying again in {}", what.task_id,
                                                   what.error, format_duration(what.time))};
     case kind::ended_with_worker:
-        return {event_level::info, fmt::format("task {}: {}, as the worker; handing it back",
-                                               what.task_id, what.error)};
+        return {event_level::info,
+                fmt::format(
+                    "task {}: {}, which also stopped the worker; returning the task to the queue",
+                    what.task_id, what.error)};
     case kind::stop_asked:
-        return {event_level::info, fmt::format("ending: task {} {}", what.task_id, what.error)};
+        return {event_level::info, fmt::format("stopping: task {} {}", what.task_id, what.error)};
     case kind::delayed:
         return {event_level::detail, fmt::format("task {} is not due; it waits for {}",
                                                  what.task_id, format_duration(what.time))};
@@ -150,12 +154,11 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return describe_return(what);
     case kind::killed_on_loss:
         return {event_level::info,
-                fmt::format("terminating task {}, as --on-lost says", what.task_id)};
+                fmt::format("terminating task {} because of --on-lost kill", what.task_id)};
     case kind::killed_unrecognizable:
-        return {event_level::warning,
-                fmt::format("terminating task {}: without a message id it cannot be known when it "
-                            "is delivered again",
-                            what.task_id)};
+        return {event_level::warning, fmt::format("terminating task {}: it has no message id, so "
+                                                  "its redelivery could not be recognized",
+                                                  what.task_id)};
     case kind::overdue:
     case kind::leased:
         return describe_long_run(what, where);
@@ -167,12 +170,14 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return describe_lease(what);
     case kind::breaker_opened:
         return {event_level::warning,
-                fmt::format("{} failures in a row: taking no more tasks{}, but trying one now and "
-                            "then until one succeeds",
+                fmt::format("{} failures in a row: the circuit breaker is open; trying one task{} "
+                            "at a time, with pauses, until one succeeds",
                             what.count, from_queue(where))};
     case kind::breaker_closed:
-        return {event_level::info,
-                fmt::format("a task has succeeded: taking tasks{} again", from_queue(where))};
+        return {
+            event_level::info,
+            fmt::format("a task has succeeded: the circuit breaker is closed; taking tasks{} again",
+                        from_queue(where))};
     }
     return {};
 }
@@ -199,23 +204,22 @@ event_line describe(const scheduling::lifecycle_event& what, const worker_option
     case end::empty:
         return {event_level::detail, "the queue is empty"};
     case end::time_over:
-        return {event_level::detail, "--max-time is over"};
+        return {event_level::detail, "--max-time has expired"};
     case end::stopped:
         return {running.empty() ? event_level::silent : event_level::info,
-                fmt::format("{}: no more tasks; waiting for {}; once more terminates them",
+                fmt::format("{}: shutting down; waiting for {}; a second signal terminates them",
                             name_of(what.signal), running)};
     case end::hurried:
         return {event_level::info,
                 name_of(what.signal) + (running.empty() ? ": ending" : ": terminating " + running)};
     case end::drain_time_over:
-        return {event_level::warning,
-                "--drain-timeout is over" + (running.empty() ? "" : ": terminating " + running)};
+        return {event_level::warning, "--drain-timeout has expired" +
+                                          (running.empty() ? "" : ": terminating " + running)};
     case end::unread:
         return {event_level::warning,
-                "nobody reads stdout: tasks whose output is unread go back to the queue"};
+                "stdout is not being read; returning the tasks with unread output to the queue"};
     case end::silent:
-        return {event_level::warning,
-                fmt::format("{} does not answer; ending all the same", hosts)};
+        return {event_level::warning, fmt::format("{} does not answer; exiting anyway", hosts)};
     case end::ask_if_empty:
     case end::abort_start:
     case end::die:

@@ -39,7 +39,8 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
     } catch (const error& fault) {
         problem = fault.what();
         if (fault.code() == reply_code::access_refused) {
-            say_.warning_once("no queue of its own can keep a long task, so the run is lost: " +
+            say_.warning_once("cannot create a lease queue for a long task, so its attempt will be "
+                              "interrupted: " +
                               problem);
         }
     }
@@ -89,7 +90,7 @@ asio::awaitable<std::optional<error>> lease_client::remove(std::string queue) {
 }
 
 void lease_client::tell(const std::string& queue, const std::string& problem) {
-    say_.detail(fmt::format("cannot keep a long task in '{}': {}", queue, problem));
+    say_.detail(fmt::format("cannot hold a long task in '{}': {}", queue, problem));
 }
 
 } // namespace taskwire::tools::worker

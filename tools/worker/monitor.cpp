@@ -171,9 +171,9 @@ void monitor::summarize(std::uint64_t written) {
     if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::failure_action::keep)
         summary.failed_queue = options_.queues.front().failed;
     if (driver_.tasks().is_any_paused())
-        say_.warning(
-            fmt::format("ended while every task{} failed; see why before you start it again",
-                        queues_.size() > 1 ? " of a queue" : ""));
+        say_.warning(fmt::format(
+            "exiting while every task{} is failing; fix the cause before you restart the worker",
+            queues_.size() > 1 ? " of a queue" : ""));
     say_.plain(render(summary));
 }
 
@@ -237,7 +237,7 @@ std::string monitor::why_not_ready() const {
     if (!connection_.is_connected())
         return why_not_live();
     if (driver_.tasks().is_draining())
-        return "ending: it takes no more tasks";
+        return "shutting down: it takes no more tasks";
     if (is_stuck())
         return by_.is_blocked() ? "all slots are stuck: the broker has a memory or disk alarm"
                                 : "all slots are stuck: their tasks cannot be started or moved to "
@@ -247,7 +247,7 @@ std::string monitor::why_not_ready() const {
             return loss->problem;
         const std::string& name = options_.queues[queue].name;
         const std::string problem = connection_.awaits_queue(name)
-                                        ? "is away"
+                                        ? "is unavailable"
                                         : queues_[queue].problem(clock::now(), probe_obstacle());
         if (!problem.empty())
             return fmt::format("queue '{}' {}", name, problem);
@@ -274,7 +274,7 @@ health::response monitor::respond(const health::request& asked) const {
         return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n"};
     }
     if (path != "/metrics")
-        return {404, "there are /live, /ready and /metrics\n"};
+        return {404, "not found; use /live, /ready or /metrics\n"};
     const auto now = clock::now();
     health::gauges state{.running = std::min(driver_.tasks().busy_count(), slot_count()),
                          .slots = slot_count(),

@@ -15,9 +15,8 @@ namespace taskwire::tools::worker {
 namespace {
 
 advice advise_on_sight(const work_queue& queue, const error& refusal) {
-    return {"cannot see whether tasks are left: " + advise(refusal, queue.context).problem,
-            fmt::format("the rights that it needs are printed by: taskwire-worker topology --print "
-                        "ctl {}",
+    return {"cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
+            fmt::format("to print the required permissions: taskwire topology --print ctl {}",
                         shell_operands({queue.name})),
             exit_code::no_permission};
 }
@@ -66,15 +65,14 @@ asio::awaitable<bool> queue_probe::are_retries_back() {
     const std::string which =
         count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
     if (const std::size_t lost = driver_.give_up_retries(); lost > 0) {
-        say_.error(fmt::format("{} due again, but never came back", which),
-                   "see whether they are in a queue: rabbitmqctl list_queues name messages");
+        say_.error(fmt::format("{} due for a retry, but did not return to the queue", which),
+                   "to check the queues: rabbitmqctl list_queues name messages");
         has_given_up_retries_ = true;
         co_return true;
     }
-    say_.warning_once(
-        fmt::format("waiting: {} due again, but {} was full or away; the broker tries "
-                    "again every three minutes",
-                    which, names_of(queues_)));
+    say_.warning_once(fmt::format("waiting: {} due for a retry, but {} was full or unavailable; "
+                                  "the broker tries again every three minutes",
+                                  which, names_of(queues_)));
     co_return false;
 }
 
@@ -144,7 +142,7 @@ asio::awaitable<void> queue_probe::check_rungs() {
         try {
             co_await each.waiting.check(by_);
         } catch (const error& refusal) {
-            say_.detail(fmt::format("cannot look at the tasks that wait: {}", refusal.what()));
+            say_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));
         }
     }
 }

@@ -20,7 +20,7 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
     const auto is_log = co_await is_stream(on, queue.name, options.queues.size() > 1);
     if (is_log.value_or(false))
         co_return advice{
-            fmt::format("'{}' is a stream, which gives every task to every worker and keeps it",
+            fmt::format("'{}' is a stream, which would deliver every task to every worker",
                         queue.name),
             "tasks need a quorum or a classic queue", exit_code::configuration};
     if (!options.shared.must_exist || options.command.empty())
@@ -28,9 +28,10 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
     const bool has_failed_queue = co_await may_exist(on, queue.failed);
     if (has_failed_queue)
         co_return std::nullopt;
-    co_return advice{fmt::format("queue '{}', for tasks that fail, does not exist", queue.failed),
-                     "leave out --must-exist to have it created, or name one with --failed-queue",
-                     exit_code::configuration};
+    co_return advice{
+        fmt::format("queue '{}', for tasks that fail, does not exist", queue.failed),
+        "remove --must-exist to have it created, or choose another with --failed-queue",
+        exit_code::configuration};
 }
 
 } // namespace
@@ -54,7 +55,7 @@ asio::awaitable<setup_result> set_up(client on, const work_queue& queue,
         traits = co_await inspect_queue(on, expected, !is_plain);
     } else if (options.shared.must_exist) {
         co_return advice{fmt::format("queue '{}' does not exist", queue.name),
-                         "leave out --must-exist to have it created", exit_code::configuration};
+                         "remove --must-exist to have it created", exit_code::configuration};
     } else {
         co_await require_exchanges(on, bindings);
         co_await create_failed_queue(on, queue.failed);

@@ -27,8 +27,8 @@ bool is_deleted(const error& fault) {
 advice advise_on_loss(const work_queue& queue, const error& fault) {
     if (!is_deleted(fault))
         return advise(fault, queue.context);
-    return {fmt::format("queue '{}' was deleted", queue.name), "start again to have it created",
-            exit_code::configuration};
+    return {fmt::format("queue '{}' was deleted", queue.name),
+            "restart the worker to have it created again", exit_code::configuration};
 }
 
 } // namespace
@@ -135,7 +135,7 @@ void queue_supervisor::lose(std::size_t queue, advice reason) {
     loss = std::move(reason);
     if (std::ranges::all_of(queues_, [](const work_queue& each) { return each.loss.has_value(); }))
         return on_fatal_(*loss);
-    log_.error(loss->problem, fmt::format("the worker goes on with its other queues, and resumes "
+    log_.error(loss->problem, fmt::format("the worker continues with its other queues, and resumes "
                                           "'{}' when it can be read again",
                                           queues_[queue].name));
 }

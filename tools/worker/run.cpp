@@ -29,8 +29,8 @@ void refuse_late_subcommand(const std::string& queue, const std::vector<std::str
     const bool is_operand =
         word != arguments.end() && (word == arguments.begin() || word[-1] != "--queue");
     if (is_subcommand && is_operand && std::find(arguments.begin(), word, "--") == word) {
-        throw usage_error(fmt::format("'{0}' must be the first word: taskwire-worker {0} QUEUE …; "
-                                      "a queue of that name needs -- before it",
+        throw usage_error(fmt::format("'{0}' is a subcommand: use taskwire {0} QUEUE …; for a "
+                                      "queue of that name, put -- before it",
                                       queue));
     }
 }
@@ -40,7 +40,7 @@ bool can_execute_command(const worker_options& options, reporter& log) {
     const std::string reason = check_executable(options.command, child_environment(environ, {}));
     if (!reason.empty()) {
         log.error(fmt::format("'{}': cannot execute: {}", options.command.front(), reason),
-                  fmt::format("it is the COMMAND for queue '{}'; check both",
+                  fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
                               options.queues.front().name));
     }
     return reason.empty();
@@ -48,17 +48,17 @@ bool can_execute_command(const worker_options& options, reporter& log) {
 
 } // namespace
 
-int run(const std::vector<std::string>& arguments) {
+int run(const invocation& call) {
     worker_options options;
-    if (const auto text = parse_worker_options(arguments, options)) {
+    if (const auto text = parse_worker_options(call.arguments, options)) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    refuse_late_subcommand(options.queues.front().name, arguments);
+    refuse_late_subcommand(options.queues.front().name, call.arguments);
     if (options.command.empty() && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
-    const connect_options to = resolve(options.shared, tool);
-    console out(tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    const connect_options to = resolve(options.shared, call.tool);
+    console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
     if (!options.command.empty() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);
     worker work(out.io, options, to, out.says,

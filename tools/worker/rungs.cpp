@@ -58,8 +58,8 @@ asio::awaitable<bool> rungs::is_empty(carrier& by, rung& which) {
     const queue_answer answer = co_await survey(by, which.queue);
     if (const auto* none = std::get_if<no_count>(&answer)) {
         if (++which.doubt_count == 2) {
-            say_.warning(
-                fmt::format("cannot see whether tasks wait in '{}': {}", which.queue, none->why));
+            say_.warning(fmt::format("cannot check whether tasks are waiting in '{}': {}",
+                                     which.queue, none->why));
         }
         co_return false;
     }
@@ -72,15 +72,15 @@ asio::awaitable<bool> rungs::is_empty(carrier& by, rung& which) {
         co_return true;
     }
     if (which.own.on_count(counts->ready, asked_at, now)) {
-        say_.warning(
-            fmt::format("tasks have left '{}' before their time; a policy with 'message-ttl' "
-                        "gives them back early, one with 'expires' deletes them{}",
-                        which.queue, remedy_.empty() ? "" : "; one without: " + remedy_));
+        say_.warning(fmt::format(
+            "tasks have left '{}' before their time; a policy with 'message-ttl' returns them "
+            "early, and one with 'expires' deletes them{}",
+            which.queue, remedy_.empty() ? "" : "; this policy prevents that: " + remedy_));
     }
     co_await renew(by, which, counts->ready > 0);
     if (which.watch.on_count(counts->ready, now)) {
         say_.warning(fmt::format("tasks stay in '{}' for more than {}, but should wait for {}; "
-                                 "see whether it has a leader: rabbitmq-queues quorum_status {}",
+                                 "check whether it has a leader: rabbitmq-queues quorum_status {}",
                                  which.queue, format_duration(which.time + rung_watch::grace),
                                  format_duration(which.time), shell_word(which.queue)));
     }
@@ -120,12 +120,11 @@ void rungs::lose_all(rung& which, clock::time_point now) {
     if (count == 0)
         return;
     lost_ += count;
-    say_.error(
-        fmt::format("{} that waited in '{}' {} lost: a policy with 'expires', or somebody, has "
-                    "deleted that queue",
-                    count == 1 ? "a task" : fmt::format("{} tasks", count), which.queue,
-                    count == 1 ? "is" : "are"),
-        remedy_.empty() ? remedy_ : "a policy under which it lasts: " + remedy_);
+    say_.error(fmt::format("{} that waited in '{}' {} lost: that queue was deleted, by a user or "
+                           "by a policy with 'expires'",
+                           count == 1 ? "a task" : fmt::format("{} tasks", count), which.queue,
+                           count == 1 ? "is" : "are"),
+               remedy_.empty() ? remedy_ : "this policy keeps it from expiring: " + remedy_);
 }
 
 asio::awaitable<bool> rungs::are_empty(carrier& by) {
@@ -141,9 +140,8 @@ asio::awaitable<bool> rungs::are_empty(carrier& by) {
         if (!has_none) {
             if (each.is == state::there && each.doubt_count == 0 && each.time >= long_wait) {
                 say_.warning_once(
-                    fmt::format("the queue is empty; waiting for tasks in '{}', which "
-                                "are delayed or to be tried again; --exit-when-idle "
-                                "ends without them",
+                    fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
+                                "'{}'; --exit-when-idle would not wait for them",
                                 each.queue));
             }
             co_return false;
@@ -169,9 +167,8 @@ asio::awaitable<void> rungs::check_failed_queue(carrier& by) {
     const std::uint64_t missing = kept_.on_count(ready);
     if (missing > 0 && (!counts || counts->consumers == 0)) {
         say_.warning_once(
-            fmt::format("'{}' has lost failed tasks, unless somebody has taken them; a "
-                        "policy with a length limit drops the oldest; one that keeps "
-                        "all: {}",
+            fmt::format("'{}' has lost failed tasks, unless another client removed them; a policy "
+                        "with a length limit drops the oldest; this policy keeps them all: {}",
                         failed_queue_, remedy_));
         say_.detail(fmt::format("{} are missing; there are {}", missing, ready));
     }

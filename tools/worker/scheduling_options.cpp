@@ -88,7 +88,7 @@ std::uint32_t add_queue(const std::string& text, worker_options& out) {
     if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
         throw usage_error(fmt::format("--queue {} is given twice", next.name));
     if (out.is_strict && next.weight > 1)
-        throw usage_error("--strict goes by the order of the queues: leave out their weights");
+        throw usage_error("--strict uses the order of the queues; remove their weights");
     return out.queues.emplace_back(next).weight;
 }
 
@@ -100,34 +100,38 @@ void check_batch(const worker_options& options) {
     for (const std::string& argument : options.command) {
         for (const std::string& each : {options.body_placeholder, std::string("{id}")})
             if (argument.find(each) != std::string::npos)
-                throw usage_error(fmt::format("--batch has no {0}: the bodies are on stdin, or in "
-                                              "{{file}}. If {0} is meant for COMMAND, add -I ''",
-                                              each));
+                throw usage_error(
+                    fmt::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
+                                "{{file}}. If {0} is meant for COMMAND, add -I ''",
+                                each));
     }
 }
 
 } // namespace
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
-    return {"Queues, rate and batches",
-            {{"--queue", takes::texts("NAME[:N]", raw.queues),
-              "instead of QUEUE; repeat it or give a list, a:4,b (\\, is a comma in a name). "
-              "Queues that have tasks share the slots "
-              "by their weights N (1), whose sum is the default of --jobs"},
-             {"--instance", takes::text("NAME", raw.instance),
-              "for the %i of a systemd unit: the default queue, with \\xNN decoded; also makes 60s "
-              "the default of --drain-timeout"},
-             {"--strict", takes::nothing(out.is_strict),
-              "take from a --queue only while those before it are empty"},
-             {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
-              "begin at most so many tasks: 10/s, 30/m, 1/5s; the others stay in the queue"},
-             {"--burst", takes::number(raw.burst, {1, 65'535}),
-              "tasks that may begin at once after a pause (those of 100ms at --rate, at least 1)"},
-             {"--batch", takes::number(out.batch_size, {1, 10'000}),
-              "up to N bodies, a line each, on the stdin of one command; if that fails, each runs "
-              "alone"},
-             {"--batch-wait", takes::time(out.batch_wait),
-              "how long a task waits for its batch to fill ({default})"}}};
+    return {
+        "Queues, rate and batches",
+        {{"--queue", takes::texts("NAME[:N]", raw.queues),
+          "Use instead of QUEUE; repeat for several queues",
+          "N is the weight of the queue. You can also give a list such as a:4,b. Write \\, for a "
+          "comma in a name. Queues that have tasks share the slots in proportion to their weights, "
+          "which default to 1. --jobs then defaults to the sum of the weights."},
+         {"--instance", takes::text("NAME", raw.instance),
+          "The %i of a systemd unit, as the default queue",
+          "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},
+         {"--strict", takes::nothing(out.is_strict), "Serve the queues in strict priority order",
+          "A queue is served only while all queues listed before it are empty."},
+         {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
+          "Limit how often tasks start, such as 10/s or 30/m",
+          "The limit applies to this worker alone. The other tasks stay in the queue."},
+         {"--burst", takes::number(raw.burst, {1, 65'535}),
+          "Number of tasks that may start at once under --rate",
+          "The default is what the rate allows in 100ms, and at least 1."},
+         {"--batch", takes::number(out.batch_size, {1, 10'000}),
+          "Give one command up to N bodies, one per line of stdin",
+          "If the command fails, each task of the batch is run again on its own."},
+         {"--batch-wait", takes::time(out.batch_wait), "How long to wait for a batch to fill"}}};
 }
 
 void read_operands(const std::vector<std::string>& arguments, const command_line& line,
@@ -143,7 +147,8 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
         return;
     }
     if (has_early_operand)
-        throw usage_error("with --queue, each queue needs a --queue, and COMMAND a -- before it");
+        throw usage_error(
+            "with --queue, name every queue in that option, and put -- before COMMAND");
     if (dashes != arguments.end())
         out.command.assign(dashes + 1, arguments.end());
     if (raw.queues.empty()) {
@@ -169,8 +174,8 @@ void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
                                       options.jobs, job_count_max));
     }
     if (options.queues.size() > 1 && !options.shared.bind.empty()) {
-        throw usage_error("--bind is for one queue: several would each get every task. Bind each "
-                          "by taskwire-producer --create --bind");
+        throw usage_error("--bind needs a single queue, because each bound queue would get every "
+                          "task; bind them one by one with taskwire producer --create --bind");
     }
     if (options.batch_size)
         check_batch(options);

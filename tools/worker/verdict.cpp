@@ -66,10 +66,10 @@ std::string describe(const child_result& result) {
 std::string describe(child_notice what, pid_t command) {
     switch (what) {
     case child_notice::stopped:
-        return fmt::format("a signal has stopped its command; kill -CONT {} lets it go on",
+        return fmt::format("a signal has stopped its command; resume it with kill -CONT {}",
                            command);
     case child_notice::unreachable:
-        return "its command has become another user, and cannot be terminated";
+        return "its command is running as another user, and cannot be terminated";
     }
     return {};
 }

@@ -44,7 +44,7 @@ void worker::on_taken_back(std::size_t queue, const error& why, const std::strin
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())
             return say_.detail("the broker has cancelled the consumer; consuming again");
-        what = {"the broker has taken it back before it was done",
+        what = {"the broker took it back before it was done",
                 "if it ran too long, raise consumer_timeout on the broker, or give --timeout"};
     }
     on_event({.kind = scheduling::event_kind::taken_back,
@@ -60,7 +60,7 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
     if (why.code() == errc::consumer_cancelled) {
         fail({fmt::format("the broker has cancelled the consumer of queue '{}'",
                           queues_[queue].name),
-              "--on-cancel retry consumes again", exit_code::unavailable});
+              "use --on-cancel retry to keep consuming", exit_code::unavailable});
     } else if (is_channel_error(why)) {
         const bool was_draining = scheduler_.is_draining();
         supervisor_.on_failed(queue, why);
@@ -90,9 +90,8 @@ void worker::on_connection_ended(const close_reason& why) {
     const std::string running = running_tasks();
     fail(advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
     if (!running.empty()) {
-        say_.warning(fmt::format("terminating {}; the broker will deliver what was not finished "
-                                 "again",
-                                 running));
+        say_.warning(
+            fmt::format("terminating {}; the broker will redeliver the unfinished tasks", running));
     }
     driver_.call(&scheduling::scheduler::on_connection_ended);
     watch_lifecycle();

@@ -51,7 +51,7 @@ bool handler_pool::settle(delivery_id task, const Method& method) {
     if (consumer().options().no_ack ||
         consumer().settle(task.channel, method) != settle_result::stale)
         return true;
-    warn("a handler has ended too late: its message is delivered again");
+    warn("a handler finished too late, so its message will be redelivered");
     return false;
 }
 
@@ -277,7 +277,7 @@ void handler_pool::fail_call(const delivery& task, const failure& refusal) {
     const auto why = "the reply cannot be sent: " + describe(refusal);
     warn(why);
     if (const auto fault = publish_reply(*consumer().channel(), task, error_response(why)))
-        warn("the caller cannot be told: " + describe(fault));
+        warn("the error reply cannot be sent: " + describe(fault));
 }
 
 } // namespace taskwire::detail

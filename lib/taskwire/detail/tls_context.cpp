@@ -111,9 +111,10 @@ diagnosis show(SSL_CTX* context, const tls_options& options) {
     SSL_CTX_set_default_passwd_cb_userdata(context, const_cast<tls_options*>(&options));
     diagnosis fault;
     if (SSL_CTX_use_certificate_chain_file(context, options.certificate_file.c_str()) != 1)
-        fault = refused("cannot read our certificate from '" + options.certificate_file + "'");
+        fault =
+            refused("cannot read the client certificate from '" + options.certificate_file + "'");
     else if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
-        fault = refused("cannot read its key, or it needs another passphrase, from '" + key + "'");
+        fault = refused("wrong passphrase, or cannot read the private key from '" + key + "'");
     else if (SSL_CTX_check_private_key(context) != 1)
         fault = refused("the key in '" + key + "' belongs to another certificate");
     SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
@@ -138,7 +139,7 @@ diagnosis configure(asio::ssl::context& context, const tls_options& options) {
     if (!options.certificate_file.empty())
         return show(native, options);
     if (!options.key_file.empty())
-        return {errc::tls_options_refused, "a key without its certificate"};
+        return {errc::tls_options_refused, "a private key is given without a certificate"};
     return {};
 }
 

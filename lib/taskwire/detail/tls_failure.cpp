@@ -130,8 +130,9 @@ diagnosis describe_reason(std::error_code fault, client_certificate ours) {
     // TLS 1.2 has no alert for a certificate that was asked for and did not come.
     if (blames_our_certificate(reason) ||
         (reason == SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE && ours == client_certificate::missing))
-        return {errc::client_certificate_refused,
-                ours == client_certificate::given ? fault.message() : "we have none to show"};
+        return {errc::client_certificate_refused, ours == client_certificate::given
+                                                      ? fault.message()
+                                                      : "no client certificate is configured"};
     switch (reason) {
     case SSL_R_WRONG_VERSION_NUMBER: // its first bytes are no TLS record
     case SSL_R_PACKET_LENGTH_TOO_LONG:

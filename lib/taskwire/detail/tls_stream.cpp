@@ -53,10 +53,10 @@ diagnosis name_server(SSL* tls, const tls_options& options, const std::string& h
     const int set = not_an_address ? X509_VERIFY_PARAM_set1_host(rules, name.data(), name.size())
                                    : set_address(rules, address);
     if (set != 1)
-        return {errc::tls_options_refused, "no certificate can be for '" + name + "'"};
+        return {errc::tls_options_refused, "cannot verify a certificate for '" + name + "'"};
     if (not_an_address && options.send_server_name &&
         SSL_set_tlsext_host_name(tls, name.c_str()) != 1)
-        return {errc::tls_options_refused, "'" + name + "' is no name for a server"};
+        return {errc::tls_options_refused, "'" + name + "' is not a valid server name"};
     return {};
 }
 

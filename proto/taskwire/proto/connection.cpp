@@ -212,7 +212,7 @@ bool connection::foreign_greeting_begins() const {
 void connection::out_of_step(const frame_scan& scan) {
     const auto unread = input_.unread();
     if (state_ == connection_state::start && unread.starts_with(protocol_header))
-        return hang_up({errc::version_mismatch, "it only echoes what we say", true, {}});
+        return hang_up({errc::version_mismatch, "it only echoes what it receives", true, {}});
     if (state_ == connection_state::start && unread.starts_with(http_start))
         return hang_up({errc::version_mismatch, "it speaks HTTP", true, {}});
     if (state_ == connection_state::start && unread.starts_with(foreign_header_start)) {

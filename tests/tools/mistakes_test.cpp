@@ -1,6 +1,6 @@
-#include <cli/arguments.hpp>
-
+#include <cli/command_line.hpp>
 #include <cli/nearest_name.hpp>
+#include <cli/takes.hpp>
 #include <cli/usage_error.hpp>
 
 #include <doctest/doctest.h>
@@ -16,15 +16,19 @@ class small_tool {
   public:
     explicit small_tool(bool has_command = false) {
         table_.groups = {{"Options",
-                          {{"-q,--quiet", {}, ""},
-                           {"-d,--delimiter", {"STRING"}, ""},
-                           {"--delay", {"TIME"}, ""},
-                           {"--delivery", {"TIME"}, ""}}}};
+                          {{"-q,--quiet", takes::nothing(quiet_), ""},
+                           {"-d,--delimiter", takes::text_or_empty("STRING", delimiter), ""},
+                           {"--delay", takes::text("TIME", delay_), ""},
+                           {"--delivery", takes::text("TIME", delay_), ""}}}};
         table_.operands = "a QUEUE";
         table_.ends_with_command = has_command;
     }
 
-    strings check(const strings& arguments) { return check_arguments(table_, arguments); }
+    /// Returns the operands.
+    strings check(const strings& arguments) {
+        strings warnings;
+        return parse_command_line(table_, arguments, warnings).operands;
+    }
 
     usage_error fault_of(const strings& arguments) {
         try {
@@ -38,15 +42,25 @@ class small_tool {
     std::string complaint(const strings& arguments) { return fault_of(arguments).what(); }
     strings meant(const strings& arguments) { return fault_of(arguments).meant().right; }
 
+    std::string delimiter;
+
   private:
+    bool quiet_ = false;
+    std::string delay_;
     command_table table_;
 };
 
 } // namespace
 
-TEST_CASE("right arguments stay as they are, but for empty values") {
+TEST_CASE("operands and values may begin with a dash, and a value after = may be empty") {
     const strings right{"-qd", "--", "q", "--delay=1s", "–", "– item", "-", "--", "-delay"};
-    CHECK(small_tool().check(right) == right);
+    small_tool tool;
+    CHECK(tool.check(right) == strings{"q", "–", "– item", "-", "-delay"});
+    CHECK(tool.delimiter == "--");
+    CHECK(tool.check({"--delimiter=", "q", "--", "--delay="}) == strings{"q", "--delay="});
+    CHECK(tool.delimiter.empty());
+    CHECK(tool.check({"--delimiter=--quiet", "--delay", "-delay"}).empty());
+    CHECK(tool.delimiter == "--quiet");
     CHECK(small_tool().complaint({"--delay="}) == "--delay must not be empty");
     CHECK(small_tool().complaint({"--delay", ""}) == "--delay must not be empty");
     CHECK(small_tool().complaint({"--quiet="}) == "--quiet must not be empty");
@@ -54,23 +68,35 @@ TEST_CASE("right arguments stay as they are, but for empty values") {
 
 TEST_CASE("an unknown option is named, with the one that was probably meant") {
     small_tool tool;
-    CHECK(tool.complaint({"--delya=5", "q"}) ==
-          "there is no option '--delya'; did you mean --delay?");
+    CHECK(tool.complaint({"--delya=5", "q"}) == "unknown option '--delya'; did you mean --delay?");
     CHECK(tool.meant({"--delya=5", "q"}) == strings{"--delay=5"});
     CHECK(tool.complaint({"--bogus"}) ==
-          "there is no option '--bogus'; put -- before a QUEUE that begins with '-'");
+          "unknown option '--bogus'; put -- before a QUEUE that starts with '-'");
     CHECK(tool.meant({"--bogus"}).empty());
     CHECK(tool.complaint({"-mails"}) ==
-          "there is no option '-mails'; put -- before a QUEUE that begins with '-'");
+          "unknown option '-mails'; put -- before a QUEUE that starts with '-'");
     CHECK(tool.meant({"-mails", "x"}) == strings{"--", "-mails"});
     CHECK(tool.meant({"-mails", "-q"}).empty()); // -q would be an operand
 }
 
 TEST_CASE("a long option with one dash is no cluster of short ones") {
     small_tool tool;
-    CHECK(tool.complaint({"-delay", "5"}) == "there is no option '-delay'; did you mean --delay?");
+    CHECK(tool.complaint({"-delay", "5"}) == "unknown option '-delay'; did you mean --delay?");
     CHECK(tool.meant({"-delay=5"}) == strings{"--delay=5"});
-    CHECK(tool.check({"-delayed"}) == strings{"-delayed"});
+    CHECK(tool.check({"-delayed"}).empty());
+    CHECK(tool.delimiter == "elayed");
+}
+
+TEST_CASE("a missing or repeated value is named") {
+    CHECK(small_tool().complaint({"q", "--delay"}) == "--delay needs a value (TIME)");
+    CHECK(small_tool().complaint({"-da", "-db"}) == "--delimiter can be given only once");
+}
+
+TEST_CASE("an unknown letter among short options is no operand") {
+    CHECK(small_tool().complaint({"-qx", "q"}).starts_with("unknown option '-qx'"));
+    CHECK(small_tool(true).complaint({"q", "-qx", "cat"}).starts_with("unknown option '-qx'"));
+    CHECK(small_tool(true).complaint({"-5", "--", "cat"}).starts_with("unknown option '-5'"));
+    CHECK(small_tool(true).check({"--", "-5", "cat"}) == strings{"-5", "cat"});
 }
 
 TEST_CASE("what may be a password is not shown") {
@@ -85,19 +111,19 @@ TEST_CASE("what may be a password is not shown") {
 TEST_CASE("a pasted long dash is no queue") {
     small_tool tool;
     CHECK(tool.complaint({"–delay", "5"}) ==
-          "'–delay' begins with a long dash; did you mean --delay?");
+          "'–delay' starts with a long dash; did you mean --delay?");
     CHECK(tool.meant({"—q"}) == strings{"-q"});
     CHECK(tool.complaint({"q", "body", "—delay=5"}).find("did you mean --delay?") !=
           std::string::npos);
     CHECK(tool.complaint({"–mails"}) ==
-          "'–mails' begins with a long dash; put -- before a QUEUE that begins with '-'");
+          "'–mails' starts with a long dash; put -- before a QUEUE that starts with '-'");
     CHECK(tool.complaint({"--", "–mails"}) == "no fault");
     CHECK(tool.complaint({"q", "–mails", "– item"}) == "no fault");
 }
 
 TEST_CASE("an option is no value of another: a variable was not set") {
     CHECK(small_tool().complaint({"--delay", "--quiet", "q"}) ==
-          "--delay has no value: --quiet is an option");
+          "--delay needs a value, but --quiet is an option");
     CHECK(small_tool().complaint({"-d", "--x"}) == "no fault");
     CHECK(small_tool().complaint({"-d", "-q"}) == "no fault");
 }

@@ -1,0 +1,87 @@
+"""The one program: its subcommands, its other names, and the two levels of help.
+
+Usage: subcommands_test.py TASKWIRE
+"""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TASKWIRE = pathlib.Path(sys.argv.pop(1)).resolve()
+SUBCOMMANDS = ["producer", "worker", "failed", "topology", "check", "bench"]
+
+
+def run(*arguments, program=TASKWIRE, expect=0, **options):
+    """Returns stdout, or stderr after an error."""
+    done = subprocess.run([program, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
+                          **options)
+    assert done.returncode == expect, done
+    return done.stderr if expect else done.stdout
+
+
+class Names(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_alone_it_lists_the_subcommands_in_one_line_each(self):
+        listing = run().split("Subcommands:\n")[1].split("\n\n")[0]
+        self.assertEqual([line.split()[0] for line in listing.splitlines()], SUBCOMMANDS)
+        self.assertEqual(run("--help"), run())
+        self.assertEqual(run("help", "worker"), run("worker", "--help"))
+        self.assertEqual(run("--version"), run("worker", "--version"))
+
+    def test_each_link_runs_its_subcommand(self):
+        for name in ("producer", "worker", "bench"):
+            self.assertEqual(run("--help", program=f"{TASKWIRE}-{name}"), run(name, "--help"))
+
+    def test_the_worker_keeps_its_subcommands(self):
+        for name in ("failed", "topology", "check"):
+            self.assertEqual(run(name, "--help", program=f"{TASKWIRE}-worker"), run(name, "--help"))
+            self.assertEqual(run("worker", name, "--help"), run(name, "--help"))
+        self.assertIn("'nowhere': cannot execute", run("worker", "bench", "nowhere", expect=78))
+
+    def test_a_copy_or_a_link_of_the_user_runs_the_subcommand_that_it_is_named_for(self):
+        shutil.copy(TASKWIRE, self.folder / "taskwire-worker.new")
+        os.symlink(f"{TASKWIRE}-worker", self.folder / "mailer")
+        for name in ("taskwire-worker.new", "mailer"):
+            self.assertEqual(run("-h", program=self.folder / name), run("worker", "-h"))
+        self.assertEqual(run("-h", program="any name", executable=f"{TASKWIRE}-worker"), run("worker", "-h"))
+
+    def test_a_mistake_is_corrected_in_the_form_that_was_typed(self):
+        self.assertEqual(run("wroker", "mails", expect=64),
+                         "taskwire: unknown subcommand 'wroker'; did you mean worker?\n  taskwire worker mails\n")
+        self.assertIn("\n  taskwire failed mails --json\n", run("failed", "mails", "--jsno", expect=64))
+        self.assertEqual(run("failed", program=f"{TASKWIRE}-worker", expect=64),
+                         "taskwire-worker: QUEUE is missing\n  see 'taskwire-worker failed --help'\n")
+        self.assertIn("the subcommand comes first", run("-q", "worker", "mails", expect=64))
+        self.assertNotIn("secret", run("amqp://app:secret@host", expect=64))
+
+
+class Help(unittest.TestCase):
+    def test_the_short_help_fits_a_screen(self):
+        for name in SUBCOMMANDS:
+            with self.subTest(name):
+                text = run(name, "-h")
+                self.assertLessEqual(len(text.splitlines()), 24)
+                self.assertLessEqual(max(map(len, text.splitlines())), 80)
+                self.assertEqual(text.count("  # "), 3)
+                self.assertLessEqual(len(re.findall(r"^ +(?:-\w, )?--", text, re.M)), 10)
+
+    def test_the_long_help_has_one_layout(self):
+        for name in SUBCOMMANDS:
+            with self.subTest(name):
+                text = run(name, "--help")
+                self.assertLessEqual(max(map(len, text.splitlines())), 80)
+                self.assertRegex(text, rf"(?s)^taskwire {name}: .*\nUsage: .*\nExamples:\n.*\nExit status:\n  0  ")
+
+    def test_the_help_says_whether_a_missing_queue_is_created(self):
+        self.assertRegex(run("worker", "--help"), r"--create .*\(the default\)")
+        self.assertRegex(run("producer", "--help"), r"--must-exist .*\(the default\)")
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

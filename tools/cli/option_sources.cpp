@@ -1,0 +1,61 @@
+#include <cli/option_sources.hpp>
+
+#include <cli/config_file.hpp>
+#include <cli/mistakes.hpp>
+#include <cli/option_value.hpp>
+#include <cli/usage_error.hpp>
+
+#include <fmt/format.h>
+
+#include <cstdlib>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// True if what stands behind a value may belong to it. Comments mostly have a blank after their
+/// `#`.
+bool may_belong_to_value(std::string_view comment, const option& of) {
+    return comment.size() > 1 && (is_free_text(of) || (comment[1] != ' ' && comment[1] != '\t'));
+}
+
+} // namespace
+
+option_values read_environment(const command_table& table) {
+    option_values result;
+    for (const option* each : table.options()) {
+        const std::string variable = environment_name(*each);
+        const char* value = each->is_built_in() ? nullptr : std::getenv(variable.c_str());
+        if (value != nullptr && *value != '\0')
+            result[each->long_name().substr(2)].push_back({value, "$" + variable});
+    }
+    return result;
+}
+
+option_values read_config(const command_table& table, const std::string& path,
+                          std::vector<std::string>& warnings) {
+    option_values result;
+    for (const config_entry& entry : read_config_file(path, table.section, warnings)) {
+        const option* known = table.find("--" + entry.name);
+        if (known == nullptr && table.shares_section())
+            continue;
+        if (known == nullptr || known->is_built_in()) {
+            const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";
+            throw usage_error(
+                fmt::format("{}: unknown option '{}'{}", entry.place, entry.name,
+                            meant.empty() ? "" : "; did you mean " + meant.substr(2) + "?"));
+        }
+        const std::string& name = entry.name;
+        if (name == "config")
+            throw usage_error(
+                fmt::format("{}: a configuration file cannot include another one", entry.place));
+        if (may_belong_to_value(entry.comment, *known))
+            warnings.push_back(fmt::format("{}: the value of '{}' ends at '{}', which starts a "
+                                           "comment; quote the value to keep all of it",
+                                           entry.place, name, entry.comment.front()));
+        result[name].push_back({entry.value, entry.place});
+    }
+    return result;
+}
+
+} // namespace taskwire::tools

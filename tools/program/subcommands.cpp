@@ -1,0 +1,37 @@
+#include <program/subcommands.hpp>
+
+#include <bench/options.hpp>
+#include <bench/run.hpp>
+#include <check/run.hpp>
+#include <failed/options.hpp>
+#include <failed/run.hpp>
+#include <producer/options.hpp>
+#include <producer/run.hpp>
+#include <topology/options.hpp>
+#include <topology/run.hpp>
+#include <worker/options.hpp>
+#include <worker/run.hpp>
+
+#include <algorithm>
+#include <array>
+
+namespace taskwire::tools {
+
+std::span<const subcommand> subcommands() {
+    static constexpr std::array all{
+        subcommand{"producer", producer::run, producer::manual_table, "taskwire-producer"},
+        subcommand{"worker", worker::run, worker::manual_table, "taskwire-worker"},
+        subcommand{"failed", failed::run, failed::manual_table, nullptr, true},
+        subcommand{"topology", topology::run, topology::manual_table, nullptr, true},
+        subcommand{"check", checking::run, checking::manual_table, nullptr, true},
+        subcommand{"bench", bench::run, bench::manual_table, "taskwire-bench"}};
+    return all;
+}
+
+const subcommand* find_subcommand(std::string_view name) {
+    const auto all = subcommands();
+    const auto found = std::ranges::find(all, name, &subcommand::name);
+    return found == all.end() ? nullptr : &*found;
+}
+
+} // namespace taskwire::tools
