@@ -8,10 +8,12 @@ target_link_libraries(taskwire_fuzz_support
     PUBLIC taskwire::proto Threads::Threads PRIVATE taskwire_build)
 target_include_directories(taskwire_fuzz_support PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 
-foreach(name IN ITEMS table method frame_stream connection session uri http)
+foreach(name IN ITEMS table method frame_stream connection session uri http answer)
     set(sources ${name}.cpp)
     if(name STREQUAL "uri")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
+    elseif(name STREQUAL "answer")
+        list(APPEND sources ${PROJECT_SOURCE_DIR}/tools/process/answer_scanner.cpp)
     endif()
     if(TASKWIRE_BUILD_FUZZ)
         add_executable(fuzz_${name} ${sources})

@@ -6,13 +6,14 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-outage worker-pairs worker-retry worker-scheduling worker-silence broker.client
     broker.fault away rolling chaos.cluster)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
-    producer-broker worker-broker worker-delay worker-failed worker-policies worker-supply)
+    producer-broker worker-broker worker-delay worker-failed worker-policies worker-stay_open
+    worker-supply)
 
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease
-    worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-supply
-    broker.fault away)
+    worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
+    worker-supply broker.fault away)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -46,20 +46,23 @@ taskwire_add_room(encoding
 taskwire_add_room(task_format
     SOURCES delay.cpp message_builder.cpp message_copy.cpp message_id.cpp postponement.cpp
         property_builder.cpp queue_plan.cpp task_copy.cpp task_line.cpp task_parser.cpp
+        trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES consumer_set.cpp deliveries.cpp dispatch.cpp end_status.cpp endings.cpp
-        finished_tasks.cpp idle_watch.cpp interruptions.cpp lease_course.cpp lease_state.cpp
-        leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp overtaken_tasks.cpp poller.cpp
-        queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp task.cpp
+    SOURCES child_supervisor.cpp consumer_set.cpp deliveries.cpp dispatch.cpp end_status.cpp
+        endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp lease_course.cpp
+        lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp overtaken_tasks.cpp
+        poller.cpp queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp
+        task.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
     USES taskwire::client taskwire_fmt)
 taskwire_add_room(process
-    SOURCES body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp environment.cpp
-        guard.cpp input_file.cpp interpreter.cpp launch.cpp line_merger.cpp output_pipe.cpp
-        session.cpp spawn.cpp temporary_folder.cpp unheard_output.cpp
+    SOURCES answer_scanner.cpp body_file.cpp child.cpp child_ending.cpp command.cpp descendants.cpp
+        environment.cpp guard.cpp input_file.cpp input_pipe.cpp interpreter.cpp launch.cpp
+        line_merger.cpp output_pipe.cpp session.cpp session_probe.cpp spawn.cpp temporary_folder.cpp
+        unheard_output.cpp
     USES taskwire_tools_io)
 taskwire_add_room(health
     SOURCES address.cpp metrics.cpp queue_health.cpp server.cpp service_manager.cpp
@@ -82,34 +85,35 @@ taskwire_add_room(broker
 
 # The subcommands. None sees another.
 taskwire_add_room(producer
-    SOURCES delimiter.cpp doubtful_tasks.cpp help_text.cpp json_object.cpp json_task.cpp kept_input.cpp
-        kept_parts.cpp options.cpp original_values.cpp producer.cpp producer_outcomes.cpp
-        producer_target.cpp record_count.cpp records.cpp rejects_file.cpp results.cpp run.cpp
-        tracker.cpp
+    SOURCES delimiter.cpp doubtful_tasks.cpp help_text.cpp json_object.cpp json_task.cpp
+        kept_input.cpp kept_parts.cpp options.cpp original_values.cpp producer.cpp
+        producer_outcomes.cpp producer_target.cpp record_count.cpp records.cpp rejects_file.cpp
+        results.cpp run.cpp tracker.cpp
     USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES ack_sender.cpp body_writer.cpp command_check.cpp command_output.cpp command_run.cpp
-        copy_publisher.cpp driver.cpp driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp
-        help_text.cpp in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp option_table.cpp options.cpp output_shape.cpp
+    SOURCES ack_sender.cpp body_writer.cpp child_options.cpp child_protocol.cpp child_slot.cpp
+        command_check.cpp command_output.cpp command_run.cpp copy_publisher.cpp driver.cpp
+        driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp help_text.cpp in_flight.cpp
+        lease_client.cpp metadata.cpp monitor.cpp option_table.cpp options.cpp output_shape.cpp
         process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp
-        run.cpp rungs.cpp scheduling_options.cpp statistics.cpp stderr_log.cpp stop_watchdog.cpp
-        substitution.cpp task.cpp task_environment.cpp verdict.cpp waiting_tasks.cpp worker.cpp
-        worker_events.cpp
+        run.cpp run_label.cpp rungs.cpp scheduling_options.cpp statistics.cpp stay_open_runner.cpp
+        stderr_log.cpp stop_watchdog.cpp substitution.cpp task.cpp task_environment.cpp
+        task_output.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check
     SOURCES help_text.cpp run.cpp
     USES taskwire_tools_cli taskwire_tools_health)
 taskwire_add_room(failed
-    SOURCES copies.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp options.cpp queue_reader.cpp
-        result.cpp returner.cpp run.cpp run_marks.cpp selection.cpp
+    SOURCES copies.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp options.cpp
+        queue_reader.cpp result.cpp returner.cpp run.cpp run_marks.cpp selection.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp run.cpp unused_rungs.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(bench
-    SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp producer_lane.cpp
-        report.cpp run.cpp stamp.cpp verifier.cpp
+    SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp
+        producer_lane.cpp report.cpp run.cpp stamp.cpp verifier.cpp
     USES taskwire_tools_broker taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(program
     SOURCES overview.cpp subcommands.cpp

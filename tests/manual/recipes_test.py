@@ -1,4 +1,4 @@
-"""The examples of the README, the recipes and the tutorial, run from their text in a virtual host of their own.
+"""The examples of the README, the recipes, the tutorial and the handlers, run from their text in their own vhost.
 
 Usage: recipes_test.py PRODUCER WORKER BROKER_DIR
 """
@@ -96,6 +96,22 @@ class Recipes(unittest.TestCase):
         page = ["tools/docs/tutorial.md"]
         (self.home / "work").write_text(*blocks("sh", page))
         self.assertGreater(self.replay(blocks("console", page)), 10)
+
+    def test_the_page_on_handlers_prints_what_it_shows(self):
+        page = ["tools/docs/handlers.md"]
+        (self.home / "tasks.py").write_text(blocks("python", page)[1])
+        self.assertEqual(self.replay(blocks("console", page)), 4)
+
+    def test_each_handler_works_and_survives_an_error(self):
+        for language, program in dict(sh="sh", python="python3", javascript="node", php="php", ruby="ruby",
+                                      perl="perl").items():
+            with self.subTest(language):
+                (self.home / "handler").write_text(blocks(language, ["tools/docs/handlers.md"])[0])
+                self.shell(f"taskwire producer --create {language} 21 many 0")
+                self.assertEqual(self.shell(f"taskwire worker --stay-open {'' if language == 'sh' else '--jsonl'} "
+                                            f"--retry none --exit-when-empty {language} {program} handler; echo $?"),
+                                 "42\n0\n1\n")
+                self.assertRegex(self.shell(f"taskwire failed {language} --json"), r'"error":"exit status 1: \S')
 
     def run_pod(self, pod):
         """Runs the containers in order; returns the first exit status that is not 0, or else 0."""

@@ -29,7 +29,7 @@ class Reference(unittest.TestCase):
         self.assertEqual(sorted(names - in_tables(page, heading)), [], f"missing in {page}, under '{heading}'")
 
     def test_each_variable(self):
-        names = in_sources("**/*.[ch]pp", r'"(TASK_[A-Z0-9_]+)')
+        names = in_sources("**/*.[ch]pp", r'"(TASK_[A-Z0-9_]+)', r'"(TRACE[A-Z]+)"')
         self.assert_documented(names, 22, "commands.md", "Environment variables")
 
     def test_each_placeholder(self):

@@ -14,7 +14,7 @@ usage: packages.sh SET...
   arm64    the cross compiler
   platforms mingw-w64, Wine and Boost, for the long form of the tests
   fuzz     clang 19 with libFuzzer, and what reads its coverage
-  peers    the clients and tools that tests/bench/peers.py compares with
+  peers    the clients and tools that tests/bench/peers.py and handlers.py compare with
   captures what recording tests/data/captures anew needs besides
 
 Needs root or sudo only when something is missing. CI=true never asks for a password.
@@ -38,7 +38,7 @@ packages_of() {
         echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
             clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
             lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
-            microsocks tinyproxy-bin socat
+            microsocks tinyproxy-bin socat nodejs php-cli ruby perl
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;
@@ -46,7 +46,7 @@ packages_of() {
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \
-            npm amqp-tools strace valgrind
+            npm amqp-tools strace valgrind python3-celery
         ;;
     captures)
         echo g++ tshark python3-pika python3-amqp amqp-tools ruby-bunny librabbitmq-dev golang-go \

@@ -13,8 +13,9 @@ endfunction()
 taskwire_add_room_test(units
     duration_test.cpp number_test.cpp size_test.cpp time_point_test.cpp)
 taskwire_add_room_test(process
-    child_ending_test.cpp child_output_test.cpp child_test.cpp environment_test.cpp
-    interpreter_test.cpp line_merger_test.cpp output_tail_test.cpp spawn_test.cpp)
+    answer_scanner_test.cpp child_ending_test.cpp child_output_test.cpp child_test.cpp
+    environment_test.cpp interpreter_test.cpp line_merger_test.cpp output_tail_test.cpp
+    spawn_test.cpp)
 taskwire_add_room_test(console
     duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
     redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
@@ -26,9 +27,10 @@ taskwire_add_room_test(task_format
     task_parser_test.cpp)
 taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
-    breaker_test.cpp consumer_set_test.cpp crash_evidence_test.cpp expected_tasks_test.cpp
-    idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp lifecycle_test.cpp
-    outbox_test.cpp poller_test.cpp recognition_test.cpp scheduler_test.cpp)
+    breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
+    expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
+    lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
+    scheduler_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
         COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
@@ -88,7 +90,8 @@ function(add_worker_tests tier)
             ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
     endforeach()
 endfunction()
-add_worker_tests(default broker commands ending failed faults limits output retry service supply)
+add_worker_tests(default broker commands ending failed faults limits output retry service
+    stay_open supply)
 add_worker_tests(extra delay health log pairs policies rights scheduling stop_matrix topology)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}

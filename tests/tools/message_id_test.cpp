@@ -41,3 +41,10 @@ TEST_CASE("SHA-256, the examples of FIPS 180-4") {
     CHECK(sha256_hex(std::string(1'000'000, 'a')) ==
           "cdc76e5c9914fb9281a1c7e284d73e67f1809a48a497200e046d39ccc7112cd0");
 }
+
+TEST_CASE("the time of a version 7 UUID is read back, and no other id has one") {
+    CHECK(time_of_uuid_v7(make_uuid_v7(1'798'000'000'123, {})) == 1'798'000'000'123);
+    CHECK_FALSE(time_of_uuid_v7("f81d4fae-7dec-41d0-a765-00a0c91e6bf6"));
+    CHECK_FALSE(time_of_uuid_v7("f81d4fae-7dex-71d0-a765-00a0c91e6bf6"));
+    CHECK_FALSE(time_of_uuid_v7("7"));
+}

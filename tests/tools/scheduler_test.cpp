@@ -1,5 +1,7 @@
 #include "scheduler_fixture.hpp"
 
+#include <array>
+
 namespace taskwire::tools::scheduling {
 
 namespace {
@@ -367,6 +369,18 @@ TEST_SUITE("scheduler") {
         CHECK(at.end(other).one<action::cancel>().consumer == 0);
         CHECK(at.unsubscribe(0).has_no<action::run>()); // another may be on its way
         CHECK(at.unsubscribe(2).one<action::run>().task == suspect);
+    }
+}
+
+TEST_CASE("a requested delay goes through the retry queues of delayed tasks") {
+    for (const auto& [asked, queue, first] :
+         {std::array{30'000ms, 10'000ms, 10'000ms}, std::array{200ms, 1'000ms, 200ms}}) {
+        fixture with;
+        with.end(with.deliver("a"), {.status = run_status::failed, .requested_delay = asked});
+        CHECK(with.message().retry_queue == queue);
+        CHECK(with.message().retry_in == first);
+        CHECK(with.message().starts_in == asked);
+        CHECK(with.message().delay == delay_note{asked - first});
     }
 }
 

@@ -67,7 +67,7 @@ class Cell(typing.NamedTuple):
 def all_cells():
     """--output auto is left out: it is raw unless stdout is a terminal."""
     cells = itertools.starmap(Cell, itertools.product(
-        ("command", "batch", "no command"), (1, 4), ("raw", "tag", "group", "discard"),
+        ("command", "batch", "stay-open", "no command"), (1, 4), ("raw", "tag", "group", "discard"),
         ("stdout", "stderr", "both"), ("closed", "full", "gone", "stalled"), ("TERM", "max-time", "empty")))
     return [cell for cell in cells if not cell.is_meaningless()]
 
@@ -93,14 +93,18 @@ class Run:
         result = ["-j", str(cell.jobs), "--output", cell.output]
         result += {"TERM": [], "max-time": ["--max-time", f"{MAX_TIME_S}s"],
                    "empty": ["--exit-when-empty"]}[cell.ending]
-        result += ["--batch", "3", queue] if cell.way == "batch" else [queue]
+        result += {"batch": ["--batch", "3"], "stay-open": ["--stay-open", "--prefetch", "4"]}.get(cell.way, [])
+        result.append(queue)
         if cell.way == "no command":
             return result
         # The hard case: a command is still running when stdout fails, and answers TERM with status 0.
         lingers = cell.stdout_fault in ("full", "gone") and cell.output != "group"
-        return result + ["--shell", f"""trap 'exit 0' TERM; tasks=$(cat); {self.gate.shell()}
+        work = f"""{self.gate.shell()}
             echo "$tasks"; echo "$tasks" >&2; {"sleep 100 & wait" if lingers else ""}
-            echo "$tasks" >>{self.ran.name}"""]
+            echo "$tasks" >>{self.ran.name}"""
+        script = (f'while read -r ticket tasks; do {work}; echo "task-done $ticket 0"; done' if cell.way == "stay-open"
+                  else f"tasks=$(cat); {work}")
+        return result + ["--shell", f"trap 'exit 0' TERM; {script}"]
 
     def open_faulty_stream(self):
         if self.cell.fault in ("closed", "full"):

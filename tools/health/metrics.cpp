@@ -20,14 +20,34 @@ void metrics::add_queue(const std::string& name) {
 
 void metrics::on_event(const scheduling::task_event& what) {
     tally& of = queues_[what.queue.value_or(0)];
+    if (what.waited)
+        of.wait_times.add(*what.waited);
     if (what.kind != scheduling::event_kind::over)
         return;
     ++of.by_outcome[what.end.outcome];
     if (!is_finished(what.end.outcome) || !what.exit_status) // no command has ended
         return;
-    const auto* const bound = std::ranges::lower_bound(bounds_ms, what.end.wall_time.count());
-    ++of.by_time[static_cast<std::size_t>(bound - bounds_ms.begin())];
-    of.time += what.end.wall_time;
+    of.run_times.add(what.end.wall_time);
+}
+
+void metrics::histogram::add(std::chrono::milliseconds time) {
+    const auto* const bound = std::ranges::lower_bound(bounds_ms, time.count());
+    ++counts[static_cast<std::size_t>(bound - bounds_ms.begin())];
+    sum += time;
+}
+
+std::string metrics::histogram::render(const std::string& name, const std::string& label) const {
+    const auto in_seconds = [](std::int64_t ms) { return static_cast<double>(ms) / 1000; };
+    std::string text;
+    std::uint64_t count = 0;
+    for (std::size_t at = 0; at < counts.size(); ++at) {
+        count += counts[at];
+        const std::string bound =
+            at < bounds_ms.size() ? fmt::to_string(in_seconds(bounds_ms[at])) : "+Inf";
+        text += fmt::format("{}_bucket{{{},le=\"{}\"}} {}\n", name, label, bound, count);
+    }
+    return text + fmt::format("{0}_sum{{{1}}} {2}\n{0}_count{{{1}}} {3}\n", name, label,
+                              in_seconds(sum.count()), count);
 }
 
 std::string metrics::render(const gauges& now) const {
@@ -40,7 +60,6 @@ std::string metrics::render(const gauges& now) const {
     const auto add = [&](std::string_view labels, auto value) {
         text += fmt::format("{}{} {}\n", name, labels, value);
     };
-    const auto in_seconds = [](std::int64_t ms) { return static_cast<double>(ms) / 1000; };
 
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
     for (const tally& each : queues_) {
@@ -51,17 +70,11 @@ std::string metrics::render(const gauges& now) const {
         }
     }
     begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
-    for (const tally& each : queues_) {
-        std::uint64_t count = 0;
-        for (std::size_t at = 0; at < each.by_time.size(); ++at) {
-            count += each.by_time[at];
-            const std::string bound =
-                at < bounds_ms.size() ? fmt::to_string(in_seconds(bounds_ms[at])) : "+Inf";
-            add(fmt::format("_bucket{{{},le=\"{}\"}}", each.label, bound), count);
-        }
-        add("_sum{" + each.label + "}", in_seconds(each.time.count()));
-        add("_count{" + each.label + "}", count);
-    }
+    for (const tally& each : queues_)
+        text += each.run_times.render(name, each.label);
+    begin("task_wait_seconds", "histogram", "Time that a task was ready before it started.");
+    for (const tally& each : queues_)
+        text += each.wait_times.render(name, each.label);
     begin("tasks_ready", "gauge", "Tasks in the queue that no worker has taken.");
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
         if (const auto count = now.ready_tasks[queue])

@@ -37,11 +37,18 @@ class metrics {
     static constexpr std::array<std::int64_t, 12> bounds_ms{
         10, 50, 100, 500, 1'000, 5'000, 10'000, 30'000, 60'000, 300'000, 900'000, 3'600'000};
 
+    struct histogram {
+        std::array<std::uint64_t, bounds_ms.size() + 1> counts = {};
+        std::chrono::milliseconds sum{0};
+
+        void add(std::chrono::milliseconds time);
+        std::string render(const std::string& name, const std::string& label) const;
+    };
     struct tally {
         std::string label;
         std::map<scheduling::task_outcome, std::uint64_t> by_outcome = {};
-        std::array<std::uint64_t, bounds_ms.size() + 1> by_time = {};
-        std::chrono::milliseconds time{0};
+        histogram run_times = {};
+        histogram wait_times = {};
     };
 
     std::vector<tally> queues_;

@@ -16,7 +16,7 @@ mkdir -p share/man/man7
 .SH NAME
 taskwire \- what happens to a task
 END
-    for page in task-life commands failures; do
+    for page in task-life commands handlers failures; do
         sed -E 's/^# .*/\U&/' "$docs/$page.md" | lowdown -Tman --out-no-smarty --nroff-nolinks
     done
     printf '%s\n' '.SH SEE ALSO' '.BR taskwire (1),' '.BR taskwire\-producer (1),' '.BR taskwire\-worker (1)'

@@ -44,8 +44,7 @@ void child::process::begin(const std::shared_ptr<process>& self) {
 system_failure child::process::start_process() {
     started_at_ = clock::now();
     spawned_process spawned;
-    const system_failure failure = launch(spec_.argv, spec_.environment, spec_.body, spec_.body_end,
-                                          spec_.metadata, out_, err_, spawned);
+    const system_failure failure = launch(spec_, out_, err_, spawned);
     spec_.body = spec_.body_end = {}; // valid only during start()
     spec_.metadata = {};
     if (failure)
@@ -112,6 +111,8 @@ void child::process::await_output(output_pipe& pipe) {
             return;
         }
         pipe.close();
+        if (&pipe == &self->out_ && self->spec_.on_stdout_end)
+            self->spec_.on_stdout_end();
         self->finish_if_complete();
     });
 }
@@ -120,6 +121,12 @@ void child::process::read_on() {
     for (output_pipe* pipe : std::exchange(unread_, {}))
         if (pipe->is_open())
             await_output(*pipe);
+}
+
+/// The end of the stream is left for await_output() to find.
+void child::process::drain_stderr() {
+    if (err_.is_open())
+        err_.drain(sink_of(err_));
 }
 
 output_pipe::sink child::process::sink_of(const output_pipe& pipe) {
@@ -171,6 +178,11 @@ void child::send(int signal) const {
 void child::read_on() {
     if (process_)
         process_->read_on();
+}
+
+void child::drain_stderr() {
+    if (process_)
+        process_->drain_stderr();
 }
 
 void child::terminate() {

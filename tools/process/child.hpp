@@ -17,6 +17,7 @@
 namespace taskwire::tools {
 
 class descendants;
+class input_pipe;
 
 enum class output_stream { standard_output, standard_error };
 
@@ -44,6 +45,9 @@ struct child_spec {
     /// False: the child has to wait with its output until read_on(). None: never false.
     std::function<bool(output_stream)> may_read = {};
     std::string_view body_end = {}; // follows the body
+    /// For a long-lived child: start() opens this pipe as its stdin, instead of a file with a body.
+    input_pipe* input = nullptr;
+    std::function<void()> on_stdout_end = {}; // even if the child lives on
 };
 
 enum class ending {
@@ -72,20 +76,18 @@ struct child_result {
 /// Why the command could not be executed.
 std::string explain_exec(const child_result& result);
 
-/// One child process that works on one task.
-/// It has stdin on a sealed memory file, metadata on descriptor 3, stdout and stderr on pipes to
-/// us, and a session of its own, without a terminal. It gets SIGKILL when the thread that called
-/// start() ends: call start() from a thread that lives as long as the program. The done handler is
-/// called once the child has exited and its output has ended. Descendants may live on, unless we
-/// terminated the child: then its whole session gets KILL.
-/// *Lifetimes*: the object may be destroyed at any time, also by the sink and by the done handler.
-/// That sends KILL to the session and returns at once; no handler is called any more. The executor
-/// collects the process later; if it no longer runs, the process stays a zombie until the program
-/// ends.
-/// *Thread safety*: none; the executor must be a strand or belong to one thread, and all calls must
-/// come from it. SIGCHLD must not be ignored (start() ensures that); nobody else may wait for the
-/// child.
-/// *Errors*: the done handler gets all of them.
+/// One child process.
+/// It has stdin on a sealed memory file or a pipe, metadata on descriptor 3, stdout and stderr on
+/// pipes to us, and a session of its own, without a terminal. It gets SIGKILL when the thread that
+/// called start() ends: call start() from a thread that lives as long as the program. The done
+/// handler is called once the child has exited and its output has ended. Descendants may live on,
+/// unless we terminated the child: then its whole session gets KILL. *Lifetimes*: the object may be
+/// destroyed at any time, also by the sink and by the done handler. That sends KILL to the session
+/// and returns at once; no handler is called any more. The executor collects the process later; if
+/// it no longer runs, the process stays a zombie until the program ends. *Thread safety*: none; the
+/// executor must be a strand or belong to one thread, and all calls must come from it. SIGCHLD must
+/// not be ignored (start() ensures that); nobody else may wait for the child. *Errors*: the done
+/// handler gets all of them.
 class child {
   public:
     using done_handler = std::function<void(const child_result&)>;
@@ -109,6 +111,9 @@ class child {
 
     /// Asks may_read again.
     void read_on();
+
+    /// Passes all that the child has written to stderr to the sink, whatever may_read says.
+    void drain_stderr();
 
     /// Sends TERM to the session, and KILL after kill_after.
     void terminate();

@@ -1,6 +1,7 @@
 #include <process/launch.hpp>
 
 #include <process/input_file.hpp>
+#include <process/input_pipe.hpp>
 
 #include <cerrno>
 #include <csignal>
@@ -20,18 +21,22 @@ void stop_ignoring_children() {
     }
 }
 
+system_failure open_input(const child_spec& spec, unique_fd& out) {
+    if (spec.input != nullptr)
+        return spec.input->open(out);
+    out = make_input_file("taskwire-body", spec.body, spec.body_end);
+    return {out ? 0 : errno, "memfd_create"};
+}
+
 } // namespace
 
-system_failure launch(const std::vector<std::string>& argv,
-                      const std::vector<std::string>& environment, std::string_view body,
-                      std::string_view body_end, std::string_view metadata,
-                      output_pipe& standard_output, output_pipe& standard_error,
-                      spawned_process& out) {
+system_failure launch(const child_spec& spec, output_pipe& standard_output,
+                      output_pipe& standard_error, spawned_process& out) {
     stop_ignoring_children();
-    unique_fd body_file = make_input_file("taskwire-body", body, body_end);
-    if (!body_file)
-        return {errno, "memfd_create"};
-    unique_fd metadata_file = make_input_file("taskwire-metadata", metadata);
+    unique_fd input;
+    if (const system_failure failure = open_input(spec, input))
+        return failure;
+    unique_fd metadata_file = make_input_file("taskwire-metadata", spec.metadata);
     if (!metadata_file)
         return {errno, "memfd_create"};
     unique_fd output_writer;
@@ -40,8 +45,8 @@ system_failure launch(const std::vector<std::string>& argv,
         return failure;
     if (const system_failure failure = standard_error.open(error_writer))
         return failure;
-    return spawn(argv, environment,
-                 {std::move(body_file), std::move(output_writer), std::move(error_writer),
+    return spawn(spec.argv, spec.environment,
+                 {std::move(input), std::move(output_writer), std::move(error_writer),
                   std::move(metadata_file)},
                  out);
 }

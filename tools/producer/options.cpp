@@ -6,6 +6,7 @@
 #include <producer/help_text.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
+#include <task_format/trace_context.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
 #include <units/time_point.hpp>
@@ -14,6 +15,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 
 namespace taskwire::tools::producer {
 
@@ -172,6 +174,11 @@ void check_properties(const raw_options& raw, producer_options& out) {
                 fmt::format("--header: the broker accepts {} only as a list; use --{}", name,
                             name == "CC" ? "cc" : "bcc"));
     }
+    const auto variable = [](const char* name) {
+        const char* const value = std::getenv(name);
+        return value != nullptr ? value : "";
+    };
+    add_trace_context(properties.headers, variable("TRACEPARENT"), variable("TRACESTATE"));
 }
 
 void check_target(const command_line& line, const raw_options& raw, producer_options& out) {

@@ -25,7 +25,11 @@ struct queue_access {
 };
 
 inline queue_access choose_access(const scheduler_options& options, const queue_traits& traits) {
-    const std::size_t share = options.prefetch / options.consumer_count;
+    // A single active consumer takes no task ahead, because a stop would change their order.
+    const std::size_t share =
+        (traits.has_single_active_consumer ? options.slot_count * options.batch_size
+                                           : options.prefetch) /
+        options.consumer_count;
     const bool needs_consumer = traits.is_auto_delete || traits.expires;
     if (traits.has_single_active_consumer) { // a fetch would bypass the active one
         // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a

@@ -29,6 +29,8 @@ struct outgoing {
     /// Empty if the task never started.
     std::optional<std::chrono::milliseconds> ran_for = {};
     std::optional<delay_note> delay = {};
+    /// The copy is a delayed task that starts after this time; its retry queue is only the first.
+    std::optional<std::chrono::milliseconds> starts_in = {};
 };
 
 /// What the scheduler asks its driver to do. A comment names the input that reports the result.

@@ -6,7 +6,7 @@
 namespace taskwire::tools::scheduling {
 
 consumer_set::consumer_set(const scheduler_options& options, action_queue& actions)
-    : actions_(actions) {
+    : actions_(actions), prefetches_(options.prefetches()) {
     const std::size_t count = options.has_several_queues() ? 1 : options.consumer_count;
     for (std::size_t queue = 0; queue < options.queue_count(); ++queue) {
         queues_.push_back({.first = consumers_.size(), .count = count});
@@ -27,6 +27,9 @@ void consumer_set::on_settling(std::size_t consumer) {
 void consumer_set::plan(const capacity& room, std::uint64_t incoming, bool is_connected) {
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
         plan_queue(queue, room, incoming, is_connected);
+}
+
+void consumer_set::on_settlements_sent() {
     for (consumer_state& each : consumers_)
         each.settling = 0;
 }
@@ -72,7 +75,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint
 void consumer_set::cancel(std::size_t consumer, const capacity& room) {
     consumer_state& each = consumers_[consumer];
     each.phase = consumer_phase::cancelling;
-    actions_.push(action::cancel{consumer, !each.is_full() && !room.is_draining});
+    actions_.push(action::cancel{consumer, !each.is_full() && (!room.is_draining || prefetches_)});
 }
 
 bool consumer_set::is_usable(std::size_t consumer) const {

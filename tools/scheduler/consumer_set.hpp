@@ -30,6 +30,7 @@ class consumer_set {
     std::optional<std::size_t> on_delivery(std::size_t consumer);
     /// A delivery is about to be settled. plan() must come before the settlement is sent.
     void on_settling(std::size_t consumer);
+    void on_settlements_sent();
     /// The broker has taken a delivery back.
     void on_claim_lost(std::size_t consumer) { --consumers_[consumer].unsettled; }
     void on_unsubscribed(std::size_t consumer) {
@@ -76,6 +77,7 @@ class consumer_set {
     void cancel(std::size_t consumer, const capacity& room);
 
     action_queue& actions_;
+    bool prefetches_; // then deliveries are nearly always on their way
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;
     bool is_lending_ = false;

@@ -183,7 +183,7 @@ bool scheduler::is_surplus(const task& which) const {
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
     const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_);
-    if (!drain_.is_on && !clears_way)
+    if ((!drain_.is_on && !clears_way) || awaits_quiet())
         return;
     const auto must_go = [&](const task& each) {
         const bool is_leftover = drain_.is_on && each.is<state::delayed>();

@@ -41,7 +41,7 @@ void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::dea
     const std::optional<delay_note>& note = which.facts.delay.note;
     for (outgoing& each : messages) {
         each.lost_runs = which.crashes.count;
-        if (note && each.to != destination::failed_queue)
+        if (note && !each.delay && each.to != destination::failed_queue)
             each.delay = note->after(each.retry_queue);
     }
     if (const auto result = outbox_.put(which.number, std::move(messages), until))

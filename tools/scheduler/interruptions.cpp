@@ -21,6 +21,7 @@ void scheduler::void_claim(task& which) {
 /// The broker delivers these tasks again. Those that have not started are dropped.
 void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
                             const std::function<void(task&)>& on_active) {
+    send_settlements(); // those that were held back fail now, before their tasks come again
     for (const delivery_number number :
          find([&](const task& each) { return each.claim && are_lost(each.claim->from); })) {
         task& each = tasks_.at(number);

@@ -57,6 +57,8 @@ struct scheduler_options {
     bool awaits_retries = false;    // the worker exits when no task is left anywhere
 
     std::size_t queue_count() const { return weights.size(); }
+    /// True if it takes tasks before it has a slot for them.
+    bool prefetches() const { return prefetch > slot_count * batch_size; }
     bool has_several_queues() const { return queue_count() > 1; }
 };
 

@@ -1,6 +1,7 @@
 // The scheduler, from the end of a run to the outcome of its tasks.
 #include <scheduler/scheduler.hpp>
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -10,6 +11,14 @@ namespace {
 
 /// A service manager or a terminal signals its processes one after another.
 constexpr std::chrono::seconds signal_spread{1};
+
+/// No retry queue has just this time, so the copy goes the way of a delayed task.
+void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
+    copy.retry_queue = next_delay_step(std::max(delay, delay_queue_times().front())).time;
+    copy.retry_in = std::clamp(delay, std::chrono::milliseconds{1}, copy.retry_queue);
+    copy.delay = delay_note{delay}.after(copy.retry_queue);
+    copy.starts_in = delay;
+}
 
 } // namespace
 
@@ -141,6 +150,10 @@ void scheduler::fail(task& which, run_result result) {
         copy.to = destination::retry_queue;
         copy.retry_queue = next.delay;
         copy.retry_in = end.retry_in;
+        if (result.requested_delay) {
+            end.retry_in = *result.requested_delay;
+            postpone_copy(copy, end.retry_in);
+        }
         break;
     case failure_action::keep:
         break;

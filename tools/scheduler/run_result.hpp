@@ -25,6 +25,12 @@ struct run_result {
     std::string stderr_tail = {};
     bool may_succeed = true;   // false: the runner cannot take this task at all
     bool died_of_stop = false; // by a signal that the worker may have received, too
+    /// Until the next attempt, if there is one, instead of the retry policy's delay.
+    std::optional<std::chrono::milliseconds> requested_delay = {};
 };
+
+inline bool is_success(const run_result& result) {
+    return result.status == run_status::done || result.status == run_status::done_then_drain;
+}
 
 } // namespace taskwire::tools::scheduling

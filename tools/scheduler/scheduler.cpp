@@ -9,6 +9,9 @@ namespace {
 
 /// The broker notices a lost connection within two heartbeats, and a heartbeat may be a minute.
 constexpr std::chrono::minutes finished_time_max{5};
+/// A broker that takes longer to cancel a consumer must not hold up a stop.
+constexpr std::chrono::seconds quiet_time_max{2};
+constexpr std::chrono::milliseconds gathering_time_max{1};
 
 } // namespace
 
@@ -37,14 +40,39 @@ void scheduler::update() {
         // after its single active consumer is cancelled. So tasks are handed back before that.
         if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
             consumers_.plan(room_, poller_.incoming(0, now_), is_connected_);
-            send_settlements();
+            if (!awaits_quiet() && !gathers_settlements())
+                send_settlements();
         }
         if (is_connected_)
             poller_.plan(room_, now_);
     } while (dispatch(true));
 }
 
+/// A consumer with a large prefetch is cancelled safely only once its deliveries have stopped. So
+/// until then it gets no new credit, and no task is handed back to its queue.
+bool scheduler::awaits_quiet() {
+    if (!options_.prefetches() || !is_connected_ || !room_.queues.front().is_halted ||
+        consumers_.is_quiet(room_)) {
+        quiet_due_at_ = never;
+        return false;
+    }
+    quiet_due_at_ = std::min(quiet_due_at_, now_ + quiet_time_max);
+    return !actions_.is_due(quiet_due_at_, now_);
+}
+
+/// With short tasks, a write for each acknowledgement would cost more than the task.
+bool scheduler::gathers_settlements() {
+    const std::size_t count_max =
+        (options_.prefetch - options_.slot_count * options_.batch_size) / 2;
+    if (settlements_.empty() || settlements_.size() >= count_max || drain_.is_on)
+        return false;
+    settlements_due_at_ = std::min(settlements_due_at_, now_ + gathering_time_max);
+    return !actions_.is_due(settlements_due_at_, now_);
+}
+
 void scheduler::send_settlements() {
+    settlements_due_at_ = never;
+    consumers_.on_settlements_sent();
     for (const action::settle& each : settlements_)
         actions_.push(each);
     for (const action::forget& each : forgotten_)
@@ -252,7 +280,8 @@ bool scheduler::is_stuck() const {
     std::size_t delayed_count = 0; // they have no slot, but fill the prefetch
     for (const queue_state& each : queues_)
         delayed_count += each.delayed_count;
-    return slots_.busy_count() * options_.batch_size + delayed_count >= options_.prefetch ||
+    return slots_.free_count() == 0 ||
+           slots_.busy_count() * options_.batch_size + delayed_count >= options_.prefetch ||
            (slots_.busy_count() > 0 && !suspects_.empty());
 }
 

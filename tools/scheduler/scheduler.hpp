@@ -161,6 +161,8 @@ class scheduler {
 
     // scheduler.cpp: the step after every input
     void update();
+    bool awaits_quiet();
+    bool gathers_settlements();
     void send_settlements();
     void measure_room();
     void on_timer(task& of, timer_name name);
@@ -272,6 +274,8 @@ class scheduler {
     /// Held back until update() has cancelled the consumers that must not get new credit.
     std::vector<action::settle> settlements_;
     std::vector<action::forget> forgotten_;
+    time_point settlements_due_at_ = never; // see gathers_settlements()
+    time_point quiet_due_at_ = never;       // see awaits_quiet()
     std::map<delivery_number, awaited_ack> awaited_acks_;
     std::size_t unproven_return_count_ = 0;
 

@@ -59,7 +59,7 @@ struct task_end {
 /// The names are those of the JSON log. A comment lists the members of task_event that are set.
 enum class event_kind {
     over,    // `end`; the last event of a task
-    begun,   // `attempt`
+    begun,   // `attempt`, `waited`
     printed, // `error`: a line of the command's stderr
     noticed, // `error`: a remark about a command that keeps running
 
@@ -115,6 +115,7 @@ struct task_event {
     std::optional<std::size_t> queue = {};
     std::uint64_t attempt = 0; // 0: unknown
     std::optional<int> exit_status = {};
+    std::optional<std::chrono::milliseconds> waited = {}; // since the task became ready
 };
 
 } // namespace taskwire::tools::scheduling

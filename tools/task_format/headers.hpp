@@ -17,6 +17,9 @@ inline constexpr std::string_view filename_header = "filename";
 /// RabbitMQ reads additional routing keys from these two.
 inline constexpr std::string_view cc_header = "CC";
 inline constexpr std::string_view bcc_header = "BCC";
+/// A W3C trace context, under the names that OpenTelemetry uses.
+inline constexpr std::string_view trace_parent_header = "traceparent";
+inline constexpr std::string_view trace_state_header = "tracestate";
 
 // Set on a delayed task.
 

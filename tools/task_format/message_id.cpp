@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <chrono>
 #include <span>
 #include <stdexcept>
@@ -42,6 +43,16 @@ std::string make_uuid_v7(std::uint64_t unix_ms, const std::array<std::uint8_t, 1
     text += '-';
     append_hex(text, std::span(bytes).subspan(10));
     return text;
+}
+
+std::optional<std::uint64_t> time_of_uuid_v7(std::string_view text) {
+    if (text.size() != 36 || text[8] != '-' || text.substr(13, 2) != "-7")
+        return std::nullopt;
+    const std::string digits = std::string(text.substr(0, 8)).append(text.substr(9, 4));
+    const char* const end = digits.data() + digits.size();
+    std::uint64_t unix_ms = 0;
+    const bool is_hex = std::from_chars(digits.data(), end, unix_ms, 16).ptr == end;
+    return is_hex ? std::optional(unix_ms) : std::nullopt;
 }
 
 std::string uuid_source::next() {

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,6 +13,9 @@ namespace taskwire::tools {
 /// *Units*: `unix_ms` counts milliseconds since 1970; its lower 48 bits are used.
 /// *Source*: RFC 9562, section 5.7.
 std::string make_uuid_v7(std::uint64_t unix_ms, const std::array<std::uint8_t, 10>& random);
+
+/// The `unix_ms` of a version 7 UUID; nothing for any other text.
+std::optional<std::uint64_t> time_of_uuid_v7(std::string_view text);
 
 /// A source of UUIDs from the system's clock and its random generator, which it asks for many bytes
 /// at a time: one system call per message would be too slow at 50 000 messages a second.

@@ -105,6 +105,10 @@ task_copy::task_copy(const spec::basic::properties& original, const requeue_note
     add_origin(headers, note.origin);
 }
 
+void task_copy::delay_until(std::int64_t not_before_ms) {
+    copy_.headers().erase(not_before_header).append(not_before_header, not_before_ms);
+}
+
 void task_copy::note_delay(const std::optional<delay_note>& note) {
     if (note)
         copy_.headers().append(due_in_header, std::int64_t{note->due_in.count()});

@@ -66,6 +66,8 @@ class task_copy {
     /// removes the expiration, because the task has started in time.
     void put_on_lease(std::string_view queue, std::uint64_t turn);
 
+    /// Makes it a delayed task, as --delay does. *Units*: milliseconds since 1970.
+    void delay_until(std::int64_t not_before_ms);
     void note_delay(const std::optional<delay_note>& note);
 
     const message_copy& message() const { return copy_; }

@@ -92,14 +92,18 @@ void append_body_member(std::string& out, std::string_view body) {
     append_base64_value(out += R"("body_base64":)", body);
 }
 
-void append_task_line(std::string& out, const delivery& task) {
+void append_task_line(std::string& out, const delivery& task,
+                      std::initializer_list<std::pair<std::string_view, std::string_view>> extras) {
     const auto add = [&out](std::string_view name, const auto& value) {
         if (value)
             append_value(start_member(out, name), *value);
     };
     const spec::basic::properties properties = task.properties();
     const table headers = shown_headers(properties);
-    append_body_member(out += '{', task.body());
+    out += '{';
+    for (const auto& [name, value] : extras)
+        append_value(start_member(out, name), value);
+    append_body_member(out += extras.size() > 0 ? "," : "", task.body());
     add("id", message_id_of(properties));
     visit_shown_properties(properties, add);
     add("timestamp", properties.timestamp);

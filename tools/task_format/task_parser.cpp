@@ -1,6 +1,7 @@
 #include <task_format/task_parser.hpp>
 
 #include <task_format/headers.hpp>
+#include <task_format/message_id.hpp>
 
 #include <fmt/format.h>
 
@@ -147,6 +148,22 @@ delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point 
         note = delay_note{*due_in, time_in(task, due_at_header)};
     const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
     return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
+}
+
+std::optional<std::chrono::milliseconds> ready_since(const delivery& task) {
+    using std::chrono::milliseconds;
+    const auto properties = task.properties();
+    const std::uint64_t sent_s = std::min(properties.timestamp.value_or(0), date_max_s);
+    const auto id_ms = time_of_uuid_v7(message_id_of(properties).value_or(""));
+    const bool is_id_exact = id_ms && *id_ms / 1000 == sent_s;
+    const table_view headers = task.headers();
+    const std::uint64_t returned_s =
+        std::max(timestamp_in(last_death(headers).value_or(table_view{}), "time"),
+                 timestamp_in(headers, failed_at_header));
+    const milliseconds result =
+        std::max(milliseconds(std::max(is_id_exact ? *id_ms : sent_s * 1000, returned_s * 1000)),
+                 time_in(task, not_before_header).value_or(milliseconds{0}));
+    return result.count() > 0 ? std::optional(result) : std::nullopt;
 }
 
 std::optional<std::string_view> previous_error_of(const delivery& task) {

@@ -41,6 +41,11 @@ task_origin origin_of(const delivery& task);
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
 
+/// When the task was published, became due or came back from a retry queue, whichever is last;
+/// nothing if it does not say. Only our own ids and delays have more than whole seconds.
+/// *Units*: since 1970.
+std::optional<std::chrono::milliseconds> ready_since(const delivery& task);
+
 /// The error that a worker recorded for the previous attempt.
 std::optional<std::string_view> previous_error_of(const delivery& task);
 

@@ -41,11 +41,8 @@ std::string command_run::join_batch(const run_request& request, std::string& met
         if (!each->message->body().ends_with(terminator))
             input += terminator;
     }
-    for (const held_delivery* each : request.tasks.subspan(1)) {
-        const task_info info = info_of(*each, request);
-        metadata += metadata_json(info);
-        emit(scheduling::event_kind::begun, info);
-    }
+    for (const held_delivery* each : request.tasks.subspan(1))
+        metadata += metadata_json(info_of(*each, request));
     return input;
 }
 
@@ -66,15 +63,12 @@ std::vector<std::string> command_run::variables_for(std::string_view metadata) {
 void command_run::start(const run_request& request) {
     const held_delivery& first = *request.tasks.front();
     const delivery& task = *first.message;
-    if (const std::error_code fault = task.headers_fault()) {
-        return on_end_({.status = scheduling::run_status::failed,
-                        .error = "unfit to be read: in its headers " + fault.message(),
-                        .may_succeed = false});
-    }
+    if (const auto unfit = check_headers(task))
+        return on_end_(*unfit);
     const worker_options& options = context_.options;
-    queue_ = first.from.queue;
     info_ = info_of(first, request);
-    emit(scheduling::event_kind::begun, info_);
+    for (const held_delivery* each : request.tasks)
+        context_.on_event(start_event(*each, options));
     std::string metadata = metadata_json(info_);
     const std::string batch = options.batch_size ? join_batch(request, metadata) : "";
     child_spec spec;
@@ -109,10 +103,7 @@ void command_run::start(const run_request& request) {
     spec.metadata = metadata;
     spec.timeout = options.timeout;
     spec.kill_after = options.kill_after;
-    open_output(spec);
-    spec.notice = [this](child_notice notice) {
-        emit(scheduling::event_kind::noticed, info_, describe(notice, child_.pid()));
-    };
+    open_output(spec, label_of(first, request.slot));
     spec.family = context_.family;
     context_.watchdog.on_command_start();
     child_ = child::start(context_.executor, std::move(spec),
@@ -121,8 +112,8 @@ void command_run::start(const run_request& request) {
 
 void command_run::terminate() {
     is_terminated_ = true;
-    if (logged_)
-        logged_->stop_waiting();
+    if (output_)
+        output_->stop_waiting();
     if (child_.running())
         child_.terminate();
     else // only its output is unread
@@ -138,79 +129,25 @@ void command_run::on_child_end(const child_result& result) {
     }
     const scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
     child_ = {}; // it owns the result
-    if (!logged_)
-        return finish(how);
-    logged_->end();
-    logged_->when_logged([self = weak_from_this(), how] {
-        if (const auto run = self.lock())
-            run->finish(how);
+    // A terminated command can still exit with 0, but its task is not acknowledged, and its output
+    // may never be written.
+    output_->end(!is_terminated_ && is_success(how), [weak = weak_from_this(), how] {
+        if (const auto self = weak.lock())
+            self->on_end_(how);
     });
 }
 
-void command_run::finish(const scheduling::run_result& how) {
-    // A stdout that fails terminates the run, also in end().
-    const auto report = [weak = weak_from_this(), how] {
-        if (const auto self = weak.lock())
-            self->on_end_(how);
-    };
-    // A terminated command can still exit with 0, but its task is not acknowledged, and its output
-    // may never be written.
-    const bool awaits_output =
-        !is_terminated_ && (how.status == scheduling::run_status::done ||
-                            how.status == scheduling::run_status::done_then_drain);
-    const auto printed = printed_;
-    printed->end();
-    if (awaits_output)
-        return printed->when_written(report);
-    report();
-}
-
-void command_run::emit(scheduling::event_kind kind, const task_info& about,
-                       std::string text) const {
-    context_.on_event({.kind = kind,
-                       .task_id = about.id,
-                       .error = std::move(text),
-                       .queue = queue_,
-                       .attempt = about.attempt});
-}
-
-// --- what the command prints
-
-void command_run::open_output(child_spec& spec) {
-    const worker_options& options = context_.options;
-    const std::size_t held_max = options.group_size_max;
-    const auto read_on = [weak = weak_from_this()] {
+void command_run::open_output(child_spec& spec, const run_label& label) {
+    output_ = std::make_unique<task_output>(context_, streams_, label, [weak = weak_from_this()] {
         if (const auto self = weak.lock())
             self->child_.read_on();
+    });
+    spec.sink = std::bind_front(&task_output::take, output_.get());
+    spec.may_read = std::bind_front(&task_output::may_take, output_.get());
+    spec.notice = [this, label](child_notice notice) {
+        context_.on_event(
+            label.event(scheduling::event_kind::noticed, describe(notice, child_.pid())));
     };
-    printed_ = streams_.merged.open(
-        read_on, shape_for(streams_.out_screen, held_max),
-        shape_for(streams_.err_screen, std::min(held_max, redrawn_line::backlog_max / 4)));
-    if (options.logs_json && options.printing != output_mode::discard) {
-        const auto log_line = [this](std::string line) {
-            emit(scheduling::event_kind::printed, info_, std::move(line));
-        };
-        logged_ = std::make_shared<stderr_log>(context_.executor, context_.log.line().buffer(),
-                                               log_line, read_on);
-    }
-    spec.sink = [this](output_stream which, std::string_view bytes) {
-        if (logged_ && which == output_stream::standard_error)
-            return logged_->take(bytes);
-        printed_->take(which, bytes);
-    };
-    spec.may_read = [this](output_stream which) {
-        const bool is_logged = logged_ && which == output_stream::standard_error;
-        return is_logged ? !logged_->is_waiting() : printed_->may_take(which);
-    };
-}
-
-output_shape command_run::shape_for(const terminal& screen, std::size_t held_max) const {
-    const output_mode mode = context_.options.printing;
-    const bool is_crowded = screen.is_tty && context_.options.jobs > 1;
-    const auto tag = [&] { return tag_of(info_.id, info_.slot - 1, screen.color); };
-    if (mode == output_mode::tag || (mode == output_mode::automatic && is_crowded))
-        return output_shape(output_mode::tag, tag());
-    return output_shape(mode, is_crowded ? tag() : "", held_max);
 }
 
 } // namespace taskwire::tools::worker

@@ -1,12 +1,10 @@
 #pragma once
 
-#include <console/terminal.hpp>
 #include <process/body_file.hpp>
 #include <process/child.hpp>
-#include <worker/command_output.hpp>
 #include <worker/runner.hpp>
-#include <worker/stderr_log.hpp>
 #include <worker/task_info.hpp>
+#include <worker/task_output.hpp>
 
 #include <taskwire/message.hpp>
 
@@ -19,13 +17,6 @@
 #include <vector>
 
 namespace taskwire::tools::worker {
-
-/// Where the output of all commands goes.
-struct command_streams {
-    command_output merged;
-    terminal out_screen;
-    terminal err_screen;
-};
 
 /// One run of a command, for a task or a batch, until its output is written.
 /// *Lifetimes*: whoever calls it holds it meanwhile; `on_end` must drop it. References are
@@ -49,22 +40,17 @@ class command_run : public std::enable_shared_from_this<command_run> {
   private:
     std::vector<std::string> variables_for(std::string_view metadata);
     void on_child_end(const child_result& result);
-    void finish(const scheduling::run_result& how);
     task_info info_of(const held_delivery& task, const run_request& request) const;
     std::string join_batch(const run_request& request, std::string& metadata) const;
-    void open_output(child_spec& spec);
-    output_shape shape_for(const terminal& screen, std::size_t held_max) const;
-    void emit(scheduling::event_kind kind, const task_info& about, std::string text = {}) const;
+    void open_output(child_spec& spec, const run_label& label);
 
     const runner_context& context_;
     command_streams& streams_;
-    std::size_t queue_ = 0;
-    task_info info_;                     // of the first task
-    std::shared_ptr<stderr_log> logged_; // with --log-format json
+    task_info info_; // of the first task
     end_function on_end_;
     body_file metadata_file_;
     body_file file_; // if an argument names it
-    std::shared_ptr<command_output::part> printed_;
+    std::unique_ptr<task_output> output_;
     child child_;
     bool is_terminated_ = false;
 };

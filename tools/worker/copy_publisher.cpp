@@ -23,10 +23,9 @@ std::string host_name() {
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "localhost";
 }
 
-std::uint64_t now_s() {
-    const auto since_1970 = std::chrono::system_clock::now().time_since_epoch();
-    return static_cast<std::uint64_t>(
-        std::chrono::duration_cast<std::chrono::seconds>(since_1970).count());
+std::chrono::milliseconds since_1970() {
+    return std::chrono::ceil<std::chrono::milliseconds>(
+        std::chrono::system_clock::now().time_since_epoch());
 }
 
 } // namespace
@@ -62,7 +61,8 @@ task_copy copy_publisher::copy_of(const scheduling::outgoing& message, const del
                             .error = result.error,
                             .exit_status = result.exit_status,
                             .host = host_name(),
-                            .failed_at_s = now_s(),
+                            .failed_at_s =
+                                static_cast<std::uint64_t>(since_1970() / std::chrono::seconds{1}),
                             .queue = queues_.work,
                             .origin = origin_of(task),
                             .stderr_tail = result.stderr_tail,
@@ -76,6 +76,8 @@ asio::awaitable<publish_result> copy_publisher::publish(scheduling::outgoing mes
                                                         std::shared_ptr<const delivery> task,
                                                         std::string id) {
     task_copy copy = copy_of(message, *task, id);
+    if (message.starts_in && message.retry_in) // not if it goes to the failed queue after all
+        copy.delay_until((since_1970() + *message.starts_in).count());
     copy.note_delay(message.delay);
     const std::string_view body = task->body();
     target where{std::move(message)};

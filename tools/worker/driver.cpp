@@ -123,6 +123,7 @@ asio::awaitable<void> driver::open_consumers() {
 
 void driver::start() {
     is_started_ = true;
+    if_long_lived(runner_, [](auto& each) { each.open(); });
     for (auto& [number, each] : consumers_)
         asio::co_spawn(strand_, each.run(), escalate);
     asio::co_spawn(strand_, on_connected(), escalate);
@@ -145,6 +146,20 @@ asio::awaitable<void> driver::on_connected() {
 
 void driver::kill() {
     std::visit([](auto& each) { each.kill(); }, runner_);
+}
+
+asio::awaitable<void> driver::close_runner() {
+    const auto changed = std::make_shared<wake_up>(strand_);
+    bool is_closed = false;
+    const std::function<void()> on_closed = [&is_closed, changed] {
+        is_closed = true;
+        changed->now();
+    };
+    const auto close = [&](auto& each) { each.close(scheduler_.is_aborted(), on_closed); };
+    while (!is_closed && if_long_lived(runner_, close) && !is_closed) {
+        waiters_.push_back(changed); // a second signal aborts the scheduler
+        co_await changed->wait();
+    }
 }
 
 asio::awaitable<void> driver::close() {

@@ -74,6 +74,8 @@ class driver {
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;
     /// Those that the broker has registered.
     std::size_t consumer_count(std::size_t queue) const;
+    /// Awaits the end of what the runner keeps between runs. No run may be left.
+    asio::awaitable<void> close_runner();
     /// Closes the channels, after all acknowledgements.
     asio::awaitable<void> close();
     /// Awaits the deletion of all leases, for 5 s at most.

@@ -75,6 +75,7 @@ void driver::execute(const action::fetch& request) {
 void driver::execute(const action::drain& /*request*/) {
     for (auto& [number, each] : consumers_)
         each.on_draining();
+    if_long_lived(runner_, [](auto& each) { each.drain(); });
 }
 
 // --- running them

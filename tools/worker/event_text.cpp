@@ -28,6 +28,10 @@ std::string from_queue(const event_context& where) {
     return where.queue.empty() ? "" : fmt::format(" from '{}'", where.queue);
 }
 
+std::string about_task(const scheduling::task_event& what) {
+    return what.task_id.empty() ? what.error : fmt::format("task {}: {}", what.task_id, what.error);
+}
+
 event_line describe_failure(const scheduling::task_event& what, const event_context& where) {
     const std::string problem = fmt::format("task {} failed: {}", what.task_id, what.error);
     switch (what.kind) {
@@ -121,11 +125,9 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
         return {event_level::detail,
                 fmt::format("task {}: attempt {}", what.task_id, what.attempt)};
     case kind::noticed:
-        return {event_level::warning, fmt::format("task {}: {}", what.task_id, what.error)};
+        return {event_level::warning, about_task(what)};
     case kind::taken_back:
-        return {event_level::error, what.task_id.empty()
-                                        ? what.error
-                                        : fmt::format("task {}: {}", what.task_id, what.error)};
+        return {event_level::error, about_task(what)};
     case kind::not_started:
         return {event_level::warning, fmt::format("task {}: {}; trying again in {}", what.task_id,
                                                   what.error, format_duration(what.time))};

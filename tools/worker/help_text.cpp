@@ -14,6 +14,8 @@ command_help help_text() {
                       "pass the body as a file"},
                      {"taskwire worker --final-newline urls --shell 'read -r url && wget \"$url\"'",
                       "read the body as a line"},
+                     {"taskwire worker --stay-open -j 2 --prefetch 64 mails python3 handler.py",
+                      "keep two Python processes running, for many short tasks"},
                      {"taskwire worker --queue mails:4 --queue thumbs:2 -- ./work",
                       "serve two queues, with weights"},
                      {"taskwire worker --exit-when-empty mails > all",
@@ -38,7 +40,7 @@ command_help help_text() {
              "If QUEUE is named failed, topology or check, put -- before it, because these words "
              "are also subcommands of the worker."},
         .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--queue", "--rate",
-                           "--exit-when-empty", "--once", "--url", "--verbose"},
+                           "--stay-open", "--exit-when-empty", "--once", "--url"},
         .statuses = {
             {"0", "The worker stopped as requested."},
             {"1", "A task failed permanently under --exit-when-empty, --exit-when-idle, "

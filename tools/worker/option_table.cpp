@@ -4,6 +4,7 @@
 #include <cli/takes.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
+#include <worker/child_options.hpp>
 #include <worker/help_text.hpp>
 
 #include <fmt/format.h>
@@ -88,12 +89,15 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "instead of being completed."},
          {"-0,--null", takes::nothing(out.null_terminated),
           "End each body with NUL instead of a newline",
-          "This applies without a command, and with --batch."},
-         {"--jsonl", takes::nothing(out.writes_json),
-          "Without a command, print each task as a line of JSON",
-          "taskwire producer --jsonl reads this format."},
+          "This applies without a command, with --batch, and with --stay-open."},
+         {"--jsonl", takes::nothing(out.writes_json), "Pass each task as a line of JSON",
+          "This applies without a command, and with --stay-open. taskwire producer --jsonl reads "
+          "this format."},
          {"--prefetch", takes::number(out.prefetch_count, {1, 65'535}),
-          "Without a command, the limit on unacknowledged tasks"}}};
+          "Hold up to N tasks in all, running or waiting",
+          "This applies without a command, and with --stay-open, where the default is --jobs. A "
+          "larger value is faster for short tasks, but other workers cannot take the tasks that "
+          "wait."}}};
 }
 
 option_group retry_options(worker_options& out, raw_options& raw) {
@@ -218,9 +222,10 @@ std::string parse_exit_statuses(const std::string& text, scheduling::exit_status
 command_table table_of(worker_options& out, raw_options& raw) {
     command_table table{.name = "worker",
                         .help = help_text(),
-                        .groups = {task_options(out, raw), scheduling_options(out, raw.scheduling),
-                                   retry_options(out, raw), outage_options(out),
-                                   ending_options(out, raw), operation_options(out)},
+                        .groups = {task_options(out, raw), child_options(out),
+                                   scheduling_options(out, raw.scheduling), retry_options(out, raw),
+                                   outage_options(out), ending_options(out, raw),
+                                   operation_options(out)},
                         .section = "worker",
                         .operands = "a QUEUE or COMMAND",
                         .ends_with_command = true};

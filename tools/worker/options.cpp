@@ -3,6 +3,7 @@
 #include <broker/queues.hpp>
 #include <broker/work_queue_name.hpp>
 #include <process/command.hpp>
+#include <worker/child_options.hpp>
 #include <worker/option_table.hpp>
 #include <worker/scheduling_options.hpp>
 
@@ -58,13 +59,13 @@ void name_failed_queues(worker_options& options, std::string choice) {
                                                    config));
 }
 
-void complete(worker_options& options, const raw_options& raw, bool has_shell_line) {
+void complete(worker_options& options, const raw_options& raw, const command_line& line) {
     if (options.queues.front().name.empty())
         throw usage_error("QUEUE is missing");
     check_queue(options.queues.front().name);
     if (!options.command.empty())
         refuse_url(options.command.front()); // later messages would show its password
-    if (has_shell_line) {
+    if (line.given.contains("--shell")) {
         if (!options.command.empty()) {
             throw usage_error(
                 fmt::format("unexpected argument '{}'; --shell already gives the command",
@@ -80,6 +81,9 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
         refuse_missing_command(options.shared.config);
     if (!raw.scheduling.instance.empty() && !options.drain_timeout)
         options.drain_timeout = instance_drain_timeout;
+    check_child_options(line, options);
+    if (options.stays_open && !line.given.contains("--prefetch"))
+        options.prefetch_count = 1; // make_scheduler_options raises it to one for each slot
     if (raw.once) {
         if (options.task_count_max.value_or(1) != 1)
             throw usage_error("--once means --max-tasks 1; give only one of them");
@@ -94,8 +98,6 @@ void complete(worker_options& options, const raw_options& raw, bool has_shell_li
     }
     if (std::min(options.ack_deadline, options.lease_time) < std::chrono::seconds{1})
         throw usage_error("--ack-deadline and --lease must be at least 1s");
-    if (options.writes_json && !options.command.empty())
-        throw usage_error("--jsonl is for a worker without a COMMAND; see --log-format");
     name_failed_queues(options, raw.failed_queue);
     complete_scheduling(raw.scheduling, options);
 }
@@ -111,7 +113,7 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
     if (line.answer)
         return line.answer;
     read_operands(arguments, line, raw.scheduling, options);
-    complete(options, raw, line.given.contains("--shell"));
+    complete(options, raw, line);
     options.is_breaker_explicit = line.given.contains("--breaker");
     check(options.shared);
     if (raw.passes_url)

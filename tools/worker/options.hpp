@@ -48,7 +48,13 @@ struct worker_options {
     on_cancel when_cancelled = on_cancel::consume_again; // by the broker
 
     bool null_terminated = false;
-    std::uint16_t prefetch_count = 100; // of bodies to stdout; a slot takes one task at a time
+    /// Of bodies to stdout, or of tasks with --stay-open. Otherwise a slot takes one at a time.
+    std::uint16_t prefetch_count = 100;
+
+    bool stays_open = false;
+    std::chrono::milliseconds start_timeout{std::chrono::minutes{5}}; // 0 = none
+    std::optional<std::uint64_t> child_task_count_max;
+    std::optional<std::uint64_t> child_size_max; // resident bytes
 
     bool exit_when_empty = false;
     std::optional<std::chrono::milliseconds> exit_when_idle;

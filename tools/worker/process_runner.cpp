@@ -1,7 +1,5 @@
 #include <worker/process_runner.hpp>
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -9,10 +7,7 @@
 namespace taskwire::tools::worker {
 
 process_runner::process_runner(runner_context context)
-    : context_(std::move(context)),
-      streams_{{context_.executor, context_.out, context_.log.line()},
-               examine_terminal(STDOUT_FILENO, context_.options.shared.color),
-               examine_terminal(STDERR_FILENO, context_.options.shared.color)} {}
+    : context_(std::move(context)), streams_(context_) {}
 
 /// The command must be able to tell the task's body from the next one.
 bool process_runner::fits_batch(const delivery& task) const {

@@ -225,6 +225,8 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         result.batch_size = std::min<std::uint64_t>(
             from.batch_size.value_or(1), from.task_count_max.value_or(scheduling::unlimited));
         result.prefetch = result.slot_count * result.batch_size;
+        if (from.stays_open) // each consumer gets the same share
+            result.prefetch *= std::max<std::size_t>(from.prefetch_count / from.jobs, 1);
     }
     return result;
 }

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -15,6 +16,8 @@ namespace {
 constexpr std::size_t argument_size_max = 128 * std::size_t{1024} - 1;
 
 constexpr std::string_view file_placeholder = "{file}";
+constexpr std::string_view id_placeholder = "{id}";
+constexpr std::string_view attempt_placeholder = "{attempt}";
 
 struct replacement {
     std::string_view placeholder;
@@ -62,6 +65,18 @@ bool wants_file(const std::vector<std::string>& argv, std::string_view body_plac
            });
 }
 
+std::optional<std::string_view> find_task_placeholder(const std::vector<std::string>& argv,
+                                                      std::string_view body_placeholder) {
+    if (body_placeholder.empty() || argv.empty())
+        return std::nullopt;
+    for (const std::string_view each :
+         {body_placeholder, file_placeholder, id_placeholder, attempt_placeholder})
+        for (const std::string& argument : std::span(argv).subspan(1))
+            if (argument.find(each) != std::string::npos)
+                return each;
+    return std::nullopt;
+}
+
 std::string substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
                        const placeholder_values& values, std::vector<std::string>& out) {
     if (body_placeholder.empty()) {
@@ -72,8 +87,8 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
     const std::string slot = std::to_string(values.slot);
     const std::vector<replacement> replacements = {{body_placeholder, values.body},
                                                    {file_placeholder, values.file},
-                                                   {"{id}", values.id},
-                                                   {"{attempt}", attempt},
+                                                   {id_placeholder, values.id},
+                                                   {attempt_placeholder, attempt},
                                                    {"{slot}", slot}};
     std::vector<std::string> result;
     for (const std::string& argument : argv) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,5 +26,9 @@ bool wants_file(const std::vector<std::string>& argv, std::string_view body_plac
 /// *Errors*: returns what is wrong, "" if nothing is; `out` is then assigned.
 std::string substitute(const std::vector<std::string>& argv, std::string_view body_placeholder,
                        const placeholder_values& values, std::vector<std::string>& out);
+
+/// One of the placeholders in `argv` that differ from task to task, if there is any.
+std::optional<std::string_view> find_task_placeholder(const std::vector<std::string>& argv,
+                                                      std::string_view body_placeholder);
 
 } // namespace taskwire::tools::worker

@@ -1,6 +1,7 @@
 #include <worker/task_environment.hpp>
 
 #include <broker/file_name.hpp>
+#include <task_format/headers.hpp>
 
 #include <fmt/format.h>
 
@@ -131,9 +132,12 @@ void add_headers(variable_list& list, const task_info& task,
                              hex_variable(each.name)));
         }
     }
-    for (const scalar_header& each : headers)
+    for (const scalar_header& each : headers) {
         if (!is_ascii(each.name) || claims.at(each.variable).is_shared)
             list.add(hex_variable(each.name), each.value);
+        if (each.name == trace_parent_header || each.name == trace_state_header)
+            list.add(each.name == trace_parent_header ? "TRACEPARENT" : "TRACESTATE", each.value);
+    }
 }
 
 } // namespace
@@ -161,6 +165,17 @@ std::vector<std::string> task_environment(const task_info& task,
     if (task.timeout)
         list.add("TASK_TIMEOUT", seconds_text(*task.timeout));
     add_headers(list, task, warn);
+    return list.take();
+}
+
+std::vector<std::string> slot_environment(std::uint64_t slot, std::string_view queue,
+                                          std::chrono::milliseconds timeout) {
+    variable_list list;
+    list.add("TASK_SLOT", slot);
+    if (!queue.empty())
+        list.add("TASK_QUEUE", queue);
+    if (timeout.count() > 0)
+        list.add("TASK_TIMEOUT", seconds_text(timeout));
     return list.take();
 }
 

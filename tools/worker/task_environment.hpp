@@ -16,8 +16,14 @@ namespace taskwire::tools::worker {
 /// That name can stand for several headers, and then belongs to the first. So each header whose
 /// name collides, or is not ASCII, also has TASK_H_0x<the name's bytes in hex>. `warn` is called
 /// with a message about the first collision.
+/// TRACEPARENT and TRACESTATE are set from the task's headers of those names.
 /// *Units*: TASK_TIMEOUT in seconds, with a fraction if it needs one; TASK_TIMESTAMP since 1970.
 std::vector<std::string> task_environment(const task_info& task,
                                           const std::function<void(std::string_view)>& warn = {});
+
+/// Those of a long-lived child, which has no task yet. `queue` is "" if there are several, and
+/// `timeout` is 0 if there is none.
+std::vector<std::string> slot_environment(std::uint64_t slot, std::string_view queue,
+                                          std::chrono::milliseconds timeout);
 
 } // namespace taskwire::tools::worker

@@ -96,22 +96,36 @@ bool died_of_stop(const child_result& result) {
 
 } // namespace
 
+std::optional<scheduling::run_result> check_headers(const delivery& task) {
+    const std::error_code fault = task.headers_fault();
+    if (!fault)
+        return std::nullopt;
+    return scheduling::run_result{.status = run_status::failed,
+                                  .error = "unfit to be read: in its headers " + fault.message(),
+                                  .may_succeed = false};
+}
+
+scheduling::run_result to_failure(const child_result& result) {
+    return {.status = run_status::failed,
+            .wall_time = result.wall_time,
+            .error = explain(result),
+            .exit_status = shell_status(result),
+            .stderr_tail = result.stderr_tail,
+            // If the command cannot be executed with this body, it never will be.
+            .may_succeed = result.how != ending::could_not_execute,
+            .died_of_stop = died_of_stop(result)};
+}
+
 scheduling::run_result to_run_result(const child_result& result,
                                      const scheduling::exit_statuses& stop_codes) {
-    scheduling::run_result told{.status = judge(result, stop_codes), .wall_time = result.wall_time};
-    if (told.status != run_status::failed) {
-        told.error = describe(result);
-        if (result.how == ending::exited)
-            told.exit_status = result.exit_code;
-        return told;
-    }
-    told.error = explain(result);
-    told.exit_status = shell_status(result);
-    told.stderr_tail = result.stderr_tail;
-    // If the command cannot be executed with this body, it never will be.
-    told.may_succeed = result.how != ending::could_not_execute;
-    told.died_of_stop = died_of_stop(result);
-    return told;
+    const run_status status = judge(result, stop_codes);
+    if (status == run_status::failed)
+        return to_failure(result);
+    return {.status = status,
+            .wall_time = result.wall_time,
+            .error = describe(result),
+            .exit_status =
+                result.how == ending::exited ? std::optional(result.exit_code) : std::nullopt};
 }
 
 } // namespace taskwire::tools::worker

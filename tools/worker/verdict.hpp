@@ -4,6 +4,9 @@
 #include <scheduler/exit_statuses.hpp>
 #include <scheduler/run_result.hpp>
 
+#include <taskwire/message.hpp>
+
+#include <optional>
 #include <string>
 
 namespace taskwire::tools::worker {
@@ -25,6 +28,12 @@ constexpr int status_not_executable = 126;
 
 /// As in a shell: 128 + the signal's number; 127 and 126 if the command cannot be executed.
 int shell_status(const child_result& result);
+
+/// The result for a task whose headers cannot be decoded; nothing if they can.
+std::optional<scheduling::run_result> check_headers(const delivery& task);
+
+/// A failed attempt, whatever the exit status.
+scheduling::run_result to_failure(const child_result& result);
 
 /// All that the scheduler has to know.
 scheduling::run_result to_run_result(const child_result& result,

@@ -146,6 +146,7 @@ asio::awaitable<void> worker::work() {
         start_work();
         while (!lifecycle_.is_over())
             co_await changed_.wait();
+        co_await driver_.close_runner();
         co_await await_reader();
     }
     co_await close();

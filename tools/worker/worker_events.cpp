@@ -35,7 +35,7 @@ void worker::on_event(const scheduling::task_event& what) {
     probe_.on_event(what);
     if (what.kind == scheduling::event_kind::command_unusable)
         fail({fmt::format("'{}': {}", options_.command.front(), what.error),
-              "the task is back in the queue; check the command", exit_code::configuration});
+              "check the command; its tasks stay in the queue", exit_code::configuration});
 }
 
 void worker::on_taken_back(std::size_t queue, const error& why, const std::string& task_id) {

@@ -147,7 +147,8 @@ void conduct::see(const action::terminate& what) {
 
 void conduct::see(const action::settle& what) {
     delivered& known = hand_.at(what.delivery);
-    check(std::exchange(known.is_open, false) || is_draining_, // then it may be held back
+    const bool may_be_held_back = is_draining_ || options_.prefetches();
+    check(std::exchange(known.is_open, false) || may_be_held_back,
           "a delivery is settled once, while its channel lives");
     check(!known.slot || options_.long_runs == tools::scheduling::long_run_policy::lease,
           "only a lease lets a task be acknowledged before its run has ended");

@@ -109,7 +109,8 @@ void scheduling_rules::see(const action::fetch& what) const {
 
 void scheduling_rules::see(const action::run& what) {
     const held_task& first = hand_.at(what.task);
-    const bool has_waited = first.has_started || first.is_delayed || is_crowded_;
+    const bool has_waited =
+        options_.prefetches() || first.has_started || first.is_delayed || is_crowded_;
     if (!has_waited && what.batch.empty() && options_.batch_size == 1) {
         check_strict_order(first.from.queue);
         check(!how_.is_quick || !is_calm() || needs_consumer(first.from.queue) ||
@@ -156,7 +157,11 @@ void scheduling_rules::on_quiet() const {
 void scheduling_rules::check_room() const {
     if (!is_calm() || is_crowded_ || may_have_suspects_ || host_.has_had_trouble_lately())
         return;
-    check(used_slot_count(false) <= options_.slot_count,
+    // A consumer with a large prefetch gets new credit when a lease replaces a delivery.
+    const auto is_leased = [](const auto& each) { return each.second.is_leased; };
+    const auto leased = options_.prefetches() ? std::ranges::count_if(hand_, is_leased) : 0;
+    check(used_slot_count(false) <=
+              options_.prefetch / options_.batch_size + static_cast<std::size_t>(leased),
           "a worker takes a task only when it has room for it");
 }
 
@@ -233,6 +238,7 @@ bool scheduling_rules::can_serve(std::size_t queue) const {
 void check_first_turns(tools::scheduling::scheduler_options options) {
     const time_point now{1h};
     options.task_count_max = 1;
+    options.prefetch = options.batch_size; // as --max-tasks limits it
     std::vector<std::uint32_t> turns(options.queue_count());
     for (auto left = std::accumulate(options.weights.begin(), options.weights.end(), 0U); left > 0;
          --left, ++options.seed) {

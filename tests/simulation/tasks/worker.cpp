@@ -47,6 +47,32 @@ std::string queue_of(const tools::scheduling::outgoing& what) {
 
 } // namespace
 
+std::string describe(const worker_options& how) {
+    const auto& scheduling = how.scheduling;
+    std::string result = how.has_command ? "starts:" : "starts without a command:";
+    const auto add = [&result](const char* name, auto value) {
+        if (value != decltype(value){})
+            result += std::string(" ") + name + "=" + std::to_string(value);
+    };
+    add("slots", scheduling.slot_count);
+    add("batch", scheduling.batch_size);
+    add("batch_wait_ms", scheduling.batch_wait.count());
+    add("stay_open", how.stays_open);
+    add("prefetch", scheduling.prefetch);
+    add("calm", how.setting.is_calm);
+    add("queues", scheduling.weights.size());
+    add("strict", scheduling.is_strict);
+    add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
+    add("breaker", scheduling.breaker_threshold);
+    add("every_failure", scheduling.counts_every_failure);
+    add("tasks", scheduling.task_count_max.value_or(0));
+    add("empty", how.lifecycle.ends_when_empty);
+    add("idle_ms", how.lifecycle.idle_time_max.value_or(0ms).count());
+    add("time_ms", how.lifecycle.time_max.value_or(0ms).count());
+    add("drain_ms", how.lifecycle.drain_time_max.value_or(0ms).count());
+    return result;
+}
+
 worker::worker(surroundings& all, broker& host, task_book& book, worker_options options,
                timeline::action on_death)
     : all_(all),
@@ -63,7 +89,9 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
       end_judge_(all.time, options_.lifecycle, options_.scheduling),
       judge_(all.time, book, options_.scheduling, end_judge_),
       rules_(all.time, book, host, options_.scheduling, options_.setting),
-      fetch_channels_(options_.scheduling.queue_count()) {}
+      fetch_channels_(options_.scheduling.queue_count()) {
+    open_children();
+}
 
 void worker::on_delivery(const task_channel& by, const delivery& next) {
     idle_since_.reset();

@@ -15,6 +15,7 @@
 #include <simulation/tasks/conduct.hpp>
 #include <simulation/tasks/end_conduct.hpp>
 #include <simulation/tasks/line.hpp>
+#include <simulation/tasks/long_lived_child.hpp>
 #include <simulation/tasks/scheduling_rules.hpp>
 
 namespace taskwire::simulation::tasks {
@@ -25,7 +26,8 @@ struct worker_options {
     tools::scheduling::scheduler_options scheduling;
     tools::scheduling::lifecycle_options lifecycle;
     scheduling_rules::setting setting;
-    bool has_command = true;       ///< else it writes the bodies to its reader
+    bool has_command = true; ///< else it writes the bodies to its reader
+    bool stays_open = false;
     bool counts_deliveries = true; ///< the queue of tasks does
     bool is_broker_patient = false;
     unsigned stumble_percent = 0; ///< commands that cannot be started at once
@@ -37,6 +39,9 @@ struct worker_options {
     bool may_publish = true;
     bool reconnects = true;
 };
+
+/// For a trace.
+std::string describe(const worker_options& how);
 
 /// One worker process: the real scheduler and lifecycle, with a driver that reaches into the model
 /// broker. It has one connection for its tasks, and one for its copies and probes.
@@ -85,6 +90,7 @@ class worker {
     struct active_run {
         std::uint64_t number = 0;
         std::vector<task_number> tasks = {};
+        std::uint64_t lost_runs = 0;
     };
 
     // worker.cpp
@@ -96,7 +102,6 @@ class worker {
     void execute(const tools::scheduling::action::settle& what);
     void execute(const tools::scheduling::action::forget& what);
     void execute(const tools::scheduling::action::publish& what);
-    void execute(const tools::scheduling::action::drain&) {}
     void execute(const tools::scheduling::task_event& event);
     tools::scheduling::publish_result why_not_kept(const tools::scheduling::outgoing& what) const;
 
@@ -118,8 +123,12 @@ class worker {
     // worker_runs.cpp
     void execute(const tools::scheduling::action::run& what);
     void execute(const tools::scheduling::action::terminate& what);
+    void execute(const tools::scheduling::action::drain& what);
+    void open_children();
+    void begin_run(std::size_t slot);
+    void end_command(std::size_t slot, const tools::scheduling::run_result& how);
     void on_command_end(std::size_t slot, std::uint64_t run);
-    void end_run(std::size_t slot, const tools::scheduling::run_result& how);
+    void end_run(std::size_t slot, const tools::scheduling::run_result& how, bool has_begun = true);
     void on_written();
 
     // worker_leases.cpp
@@ -153,6 +162,7 @@ class worker {
     std::vector<task_channel> fetch_channels_; ///< by queue
     std::map<task_number, taken_task> taken_;
     std::map<std::size_t, active_run> runs_;           ///< by slot
+    std::deque<long_lived_child> children_;            ///< by slot, with --stay-open
     std::vector<std::string> leases_;                  ///< all that it has declared
     std::set<std::size_t> unread_runs_;                ///< they have ended, but for their output
     std::deque<std::optional<std::size_t>> unwritten_; ///< the slots of bodies, unless terminated

@@ -40,10 +40,11 @@ void worker::on_signal(int number) {
     const auto signal_commands = [this] {
         if (!options_.has_command || !all_.roll.chance(20))
             return;
+        const tools::scheduling::run_result killed{.status = tools::scheduling::run_status::failed,
+                                                   .died_of_stop = true};
         for (const auto& [slot, run] : std::map(runs_))
             if (runs_.contains(slot) && runs_.at(slot).number == run.number)
-                end_run(slot,
-                        {.status = tools::scheduling::run_status::failed, .died_of_stop = true});
+                options_.stays_open ? children_[slot].die(killed) : end_run(slot, killed);
     };
     const bool is_first = !lifecycle_.is_stopped();
     if (is_first)

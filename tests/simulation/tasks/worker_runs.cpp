@@ -1,7 +1,8 @@
-// The worker's runners: commands, or bodies that are written to its reader.
+// The worker's runners: commands, long-lived children, or bodies that are written to its reader.
 #include <simulation/tasks/worker.hpp>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 namespace taskwire::simulation::tasks {
@@ -10,28 +11,50 @@ using namespace std::chrono_literals;
 using tools::scheduling::run_status;
 namespace action = tools::scheduling::action;
 
+void worker::open_children() {
+    for (std::size_t slot = 0; options_.stays_open && slot < options_.scheduling.slot_count; ++slot)
+        children_.emplace_back(
+            all_.roll, self_, options_.stumble_percent,
+            long_lived_child::handlers{std::bind_front(&worker::begin_run, this, slot),
+                                       std::bind_front(&worker::end_run, this, slot)});
+}
+
+void worker::execute(const action::drain& /*what*/) {
+    for (long_lived_child& each : children_)
+        each.drain();
+}
+
 void worker::execute(const action::run& what) {
-    active_run& run = runs_[what.slot] = {++last_number_, what.batch};
+    active_run& run = runs_[what.slot] = {++last_number_, what.batch, what.lost_runs};
     run.tasks.insert(run.tasks.begin(), what.task);
     if (!options_.has_command_file)
         return end_run(what.slot, {.status = run_status::stop_worker});
+    if (options_.stays_open) {
+        end_judge_.on_task();
+        return children_[what.slot].start_run();
+    }
     if (all_.roll.chance(options_.stumble_percent)) {
         return end_run(what.slot, {.status = options_.has_command ? run_status::start_again
                                                                   : run_status::not_now});
     }
     end_judge_.on_task();
+    begin_run(what.slot);
+}
+
+void worker::begin_run(std::size_t slot) {
+    const active_run& run = runs_.at(slot);
     duration work{};
     for (const task_number each : run.tasks) {
         const message& task = taken_.at(each).what;
-        book_.on_begun(task.task, task.attempt, what.lost_runs);
+        book_.on_begun(task.task, task.attempt, run.lost_runs);
         work = std::max(work, book_.plan(task.task).work);
     }
     if (options_.has_command) {
-        return self_.after(
-            work, [this, slot = what.slot, number = run.number] { on_command_end(slot, number); });
+        return self_.after(work,
+                           [this, slot, number = run.number] { on_command_end(slot, number); });
     }
     ++reader_.pending;
-    unwritten_.emplace_back(what.slot);
+    unwritten_.emplace_back(slot);
     self_.after(all_.roll.between(duration{0}, duration{all_.roll.chance(80) ? 10ms : 2s}),
                 [this] { on_written(); });
 }
@@ -41,6 +64,10 @@ void worker::execute(const action::terminate& what) {
     if (!options_.has_command) { // the reader may still get the body
         std::ranges::find(unwritten_, what.slot)->reset();
         return end_run(what.slot, killed);
+    }
+    if (options_.stays_open) {
+        runs_.at(what.slot).number = ++last_number_;
+        return children_[what.slot].abort_run();
     }
     self_.after(all_.roll.between(duration{0}, duration{500ms}),
                 [=, this, number = runs_.at(what.slot).number = ++last_number_] {
@@ -65,7 +92,8 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
             return on_death_();
         }
         if (what.attempt <= plan.failure_count)
-            return end_run(slot, {.status = run_status::failed, .exit_status = plan.exit_status});
+            return end_command(slot,
+                               {.status = run_status::failed, .exit_status = plan.exit_status});
     }
     if (is_reader_stalled_) {
         unread_runs_.insert(slot);
@@ -77,16 +105,20 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
     if (!asks_for_end || members.size() == 1) // a stop code leaves open how far a batch has come
         for (const task_number each : members)
             book_.on_done(taken_.at(each).what.task);
-    end_run(slot, {.status = asks_for_end ? run_status::done_then_drain : run_status::done});
+    end_command(slot, {.status = asks_for_end ? run_status::done_then_drain : run_status::done});
 }
 
-void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how) {
+void worker::end_command(std::size_t slot, const tools::scheduling::run_result& how) {
+    options_.stays_open ? children_[slot].finish(how) : end_run(slot, how);
+}
+
+void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how, bool has_begun) {
     const std::vector<task_number> members = std::move(runs_.extract(slot).mapped().tasks);
     unread_runs_.erase(slot);
     end_judge_.on_task();
     const bool has_run =
         how.status == run_status::failed || how.status == run_status::done_then_drain;
-    if (how.died_of_stop || (members.size() > 1 && has_run))
+    if ((how.died_of_stop && has_begun) || (members.size() > 1 && has_run))
         for (const task_number each : members)
             book_.on_stopped(taken_.at(each).what.task);
     judge_.on_run_ended(slot, how);

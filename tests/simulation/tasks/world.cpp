@@ -9,6 +9,7 @@
 
 #include <task_format/delay.hpp>
 
+#include <simulation/tasks/plans.hpp>
 #include <simulation/tasks/worker.hpp>
 
 namespace taskwire::simulation {
@@ -19,70 +20,6 @@ using std::chrono::milliseconds;
 namespace {
 
 constexpr std::uint32_t events_max = 200'000;
-
-std::vector<tasks::task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
-                                         bool in_peace, bool must_live, bool may_end,
-                                         std::size_t queue_count) {
-    const bool has_backlog = roll.chance(5); // enough for a bulk fetch
-    std::vector<tasks::task_plan> plans(has_backlog ? roll.between(20, 60) : roll.between(1, 8));
-    const bool has_long = roll.chance(50) && ack_deadline < 30min && !has_backlog;
-    const bool has_delayed = roll.chance(40);
-    // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
-    // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
-    // a task early forgets its lost runs.
-    const bool has_deadly = roll.chance(20) && !(in_peace && has_long) && !must_live;
-    for (auto& each : plans) {
-        each.is_deadly = has_deadly && roll.chance(20);
-        const bool is_long = has_long && roll.chance(40);
-        each.work = roll.between(duration{1ms}, is_long ? 5 * ack_deadline : duration{2s});
-        each.failure_count = roll.chance(has_backlog ? 95 : 50) ? 0 : roll.between(1, 5);
-        each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
-        each.asks_for_end = may_end && roll.chance(3);
-        each.has_id = must_live || roll.chance(85);
-        each.queue = roll.below(queue_count);
-        each.fits_batch = roll.chance(90);
-        each.published_at =
-            begin +
-            (roll.chance(has_backlog ? 90 : 30) ? 0s : roll.between(duration{0}, duration{5s}));
-        each.delay = milliseconds{has_delayed && roll.chance(50) ? roll.between(1, 90'000) : 0};
-    }
-    return plans;
-}
-
-/// A body never fails, and is not known again.
-std::vector<tasks::task_plan> as_bodies(std::vector<tasks::task_plan> plans) {
-    for (auto& each : plans)
-        each = {.has_id = false,
-                .queue = each.queue,
-                .published_at = each.published_at,
-                .delay = each.delay};
-    return plans;
-}
-
-/// What a trace must tell of a worker.
-std::string describe(const tasks::worker_options& how) {
-    const auto& scheduling = how.scheduling;
-    std::string result = how.has_command ? "starts:" : "starts without a command:";
-    const auto add = [&result](const char* name, auto value) {
-        if (value != decltype(value){})
-            result += std::string(" ") + name + "=" + std::to_string(value);
-    };
-    add("slots", scheduling.slot_count);
-    add("batch", scheduling.batch_size);
-    add("batch_wait_ms", scheduling.batch_wait.count());
-    add("calm", how.setting.is_calm);
-    add("queues", scheduling.weights.size());
-    add("strict", scheduling.is_strict);
-    add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
-    add("breaker", scheduling.breaker_threshold);
-    add("every_failure", scheduling.counts_every_failure);
-    add("tasks", scheduling.task_count_max.value_or(0));
-    add("empty", how.lifecycle.ends_when_empty);
-    add("idle_ms", how.lifecycle.idle_time_max.value_or(0ms).count());
-    add("time_ms", how.lifecycle.time_max.value_or(0ms).count());
-    add("drain_ms", how.lifecycle.drain_time_max.value_or(0ms).count());
-    return result;
-}
 
 /// Workers, their tasks and all that befalls them.
 class task_world {
@@ -114,12 +51,14 @@ class task_world {
         draw_scheduling();
         if (!has_thief_ && roll.chance(15))
             leave_out_command();
+        else if (seed % 5 == 2)
+            stay_open();
         options_.counts_deliveries = roll.chance(50);
         options_.is_broker_patient = roll.chance(20);
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
-        const auto plans = draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
-                                      has_thief_ || has_stops_only_ || has_wrong_clocks_, may_end(),
-                                      scheduling.weights.size());
+        const auto plans = tasks::draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
+                                             has_thief_ || has_stops_only_ || has_wrong_clocks_,
+                                             may_end(), scheduling.weights.size());
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
         options_.setting.is_calm = fault_count_ == 0 && !book_->has_deadly() &&
@@ -237,6 +176,15 @@ class task_world {
         if (scheduling.rate.interval.count() > 0)
             scheduling.slot_count = 1;
         scheduling.prefetch = scheduling.slot_count;
+    }
+
+    /// Likewise for --stay-open, with or without --prefetch.
+    void stay_open() {
+        auto& scheduling = options_.scheduling;
+        options_.stays_open = true;
+        scheduling.batch_size = 1;
+        const bool prefetches = scheduling.rate.interval.count() == 0 && all_.roll.chance(60);
+        scheduling.prefetch = scheduling.slot_count * (prefetches ? all_.roll.between(2, 8) : 1);
     }
 
     /// The ends that its options ask for.

@@ -1,0 +1,67 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include <scheduler/child_supervisor.hpp>
+#include <scheduler/run_result.hpp>
+
+#include <simulation/tasks/line.hpp>
+
+namespace taskwire::simulation::tasks {
+
+/// One slot of --stay-open: the real supervisor with a model of its child, which loads for a while,
+/// may die before it reads, and may exit between tasks or ignore the end of its stdin.
+class long_lived_child {
+  public:
+    struct handlers {
+        /// The child has read its request; finish() follows, unless the run is aborted.
+        std::function<void()> on_read;
+        std::function<void(const tools::scheduling::run_result&, bool was_read)> on_ended;
+    };
+
+    /// `crash_percent`: of its starts, but never so many in a row that the worker gives up.
+    long_lived_child(dice& roll, process& self, unsigned crash_percent, handlers report);
+
+    void start_run();
+    void abort_run();
+    /// The child answers, or for a failure it may die instead.
+    void finish(const tools::scheduling::run_result& result);
+    void die(const tools::scheduling::run_result& result);
+    void drain();
+
+  private:
+    void carry_out();
+    void execute(tools::scheduling::child_action::spawn);
+    void execute(tools::scheduling::child_action::send_request);
+    void execute(tools::scheduling::child_action::check_request);
+    void execute(tools::scheduling::child_action::check_deadlock);
+    void execute(tools::scheduling::child_action::close_input);
+    void execute(tools::scheduling::child_action::terminate);
+    void execute(const tools::scheduling::child_action::end_run& what);
+    void execute(const tools::scheduling::child_action::fail_start& what);
+    /// Unless this child has exited by then.
+    void soon(duration at_most, const std::function<void()>& what);
+    void read();
+    void exit();
+
+    dice& roll_;
+    process& self_;
+    unsigned crash_percent_;
+    handlers report_;
+    tools::scheduling::child_supervisor supervisor_;
+    tools::scheduling::run_result result_;
+    time_point armed_for_ = never;
+    std::uint64_t exit_count_ = 0;
+    unsigned crash_count_ = 0; ///< since a child has last read a request
+    bool is_alive_ = false;
+    bool is_reading_ = false; ///< it has loaded, and is not about to exit
+    bool is_input_closed_ = false;
+    bool has_run_ = false;
+    bool has_request_ = false;
+    bool has_read_ = false;
+    bool is_aborted_ = false;
+    bool is_busy_ = false;
+};
+
+} // namespace taskwire::simulation::tasks

@@ -1,0 +1,48 @@
+#include <simulation/tasks/plans.hpp>
+
+#include <chrono>
+
+namespace taskwire::simulation::tasks {
+
+using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+
+std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
+                                  bool in_peace, bool must_live, bool may_end,
+                                  std::size_t queue_count) {
+    const bool has_backlog = roll.chance(5); // enough for a bulk fetch
+    std::vector<task_plan> plans(has_backlog ? roll.between(20, 60) : roll.between(1, 8));
+    const bool has_long = roll.chance(50) && ack_deadline < 30min && !has_backlog;
+    const bool has_delayed = roll.chance(40);
+    // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
+    // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
+    // a task early forgets its lost runs.
+    const bool has_deadly = roll.chance(20) && !(in_peace && has_long) && !must_live;
+    for (auto& each : plans) {
+        each.is_deadly = has_deadly && roll.chance(20);
+        const bool is_long = has_long && roll.chance(40);
+        each.work = roll.between(duration{1ms}, is_long ? 5 * ack_deadline : duration{2s});
+        each.failure_count = roll.chance(has_backlog ? 95 : 50) ? 0 : roll.between(1, 5);
+        each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
+        each.asks_for_end = may_end && roll.chance(3);
+        each.has_id = must_live || roll.chance(85);
+        each.queue = roll.below(queue_count);
+        each.fits_batch = roll.chance(90);
+        each.published_at =
+            begin +
+            (roll.chance(has_backlog ? 90 : 30) ? 0s : roll.between(duration{0}, duration{5s}));
+        each.delay = milliseconds{has_delayed && roll.chance(50) ? roll.between(1, 90'000) : 0};
+    }
+    return plans;
+}
+
+std::vector<task_plan> as_bodies(std::vector<task_plan> plans) {
+    for (auto& each : plans)
+        each = {.has_id = false,
+                .queue = each.queue,
+                .published_at = each.published_at,
+                .delay = each.delay};
+    return plans;
+}
+
+} // namespace taskwire::simulation::tasks

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include <simulation/tasks/book.hpp>
+
+namespace taskwire::simulation::tasks {
+
+/// The tasks of one seed.
+std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
+                                  bool in_peace, bool must_live, bool may_end,
+                                  std::size_t queue_count);
+
+/// For a worker without a command: a body never fails, and is not known again.
+std::vector<task_plan> as_bodies(std::vector<task_plan> plans);
+
+} // namespace taskwire::simulation::tasks

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools {
+
+/// What follows `task-done TICKET` in a child's answer.
+struct child_answer {
+    std::optional<int> status; // empty: the answer is malformed
+    std::string message;       // if it is malformed, all that follows the ticket
+};
+
+/// Finds the answer `task-done TICKET STATUS [MESSAGE]` in the stdout of a long-lived child. All
+/// other bytes are output, however the stream is cut into pieces. Its memory is bounded.
+/// *Thread safety*: none.
+class answer_scanner {
+  public:
+    /// Of what follows the ticket; the rest of a longer line is dropped.
+    static constexpr std::size_t answer_size_max = 4096;
+
+    /// *Lifetimes*: the views are valid until the next call, and as long as the bytes given.
+    struct result {
+        std::string_view output = {};
+        std::optional<child_answer> answer = {};
+        std::string_view rest = {}; // the output after the answer
+    };
+
+    /// Looks for one answer with this ticket from now on.
+    void expect(std::string_view ticket);
+    result feed(std::string_view bytes);
+    /// The stream has ended, which also ends an answer that lacks its newline.
+    result end();
+
+  private:
+    enum class stage { idle, searching, in_answer };
+
+    result read_answer(std::string_view output, std::string_view bytes);
+
+    stage stage_ = stage::idle;
+    std::string marker_; // task-done TICKET
+    std::string held_;   // what may be the start of the marker; or the answer so far
+    std::string joined_; // the bytes that were held, and the piece after them
+};
+
+} // namespace taskwire::tools

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+/// What /proc shows of the processes of a session.
+namespace taskwire::tools {
+
+/// A process that is blocked in reading a pipe.
+struct pipe_reader {
+    std::string name;
+    bool is_leader = false; // of the session
+    /// Every other thread of the session waits for a process, a pipe or a lock, without a timeout.
+    bool is_deadlocked = false;
+};
+
+/// `pipe` is our end of it. Finds nothing where the system hides a process's system calls, and
+/// does not see a process that waits in poll() or epoll_wait().
+std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe);
+
+/// The sum of the resident set sizes, in bytes.
+std::uint64_t resident_size_of(pid_t session);
+
+} // namespace taskwire::tools
