@@ -45,8 +45,8 @@ taskwire_add_room(encoding
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 taskwire_add_room(task_format
     SOURCES delay.cpp message_builder.cpp message_copy.cpp message_id.cpp postponement.cpp
-        property_builder.cpp queue_plan.cpp task_copy.cpp task_line.cpp task_parser.cpp
-        trace_context.cpp
+        property_builder.cpp queue_plan.cpp roll_call.cpp task_copy.cpp task_line.cpp
+        task_parser.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
     SOURCES child_supervisor.cpp consumer_set.cpp deliveries.cpp dispatch.cpp end_status.cpp
@@ -68,8 +68,9 @@ taskwire_add_room(health
     SOURCES address.cpp metrics.cpp queue_health.cpp server.cpp service_manager.cpp
     USES taskwire_tools_scheduler taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(console
-    SOURCES duration_histogram.cpp log_histogram.cpp progress.cpp rate_meter.cpp redrawn_line.cpp
-        reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
+    SOURCES duration_histogram.cpp full_screen.cpp log_histogram.cpp progress.cpp rate_meter.cpp
+        redrawn_line.cpp reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
+        text_table.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(cli
     SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp mistakes.cpp
@@ -80,8 +81,15 @@ target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_IN
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
-        high_priority_rungs.cpp queue_traits.cpp queues.cpp retry_delays.cpp work_queue_name.cpp
+        high_priority_rungs.cpp pause_marker.cpp queue_traits.cpp queues.cpp retry_delays.cpp
+        work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
+taskwire_add_room(browse
+    SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
+    USES taskwire_tools_broker)
+taskwire_add_room(status
+    SOURCES roll_caller.cpp status_reader.cpp status_text.cpp top_view.cpp trend.cpp
+    USES taskwire_tools_broker)
 
 # The subcommands. None sees another.
 taskwire_add_room(producer
@@ -95,19 +103,23 @@ taskwire_add_room(worker
         command_check.cpp command_output.cpp command_run.cpp copy_publisher.cpp driver.cpp
         driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp help_text.cpp in_flight.cpp
         lease_client.cpp metadata.cpp monitor.cpp option_table.cpp options.cpp output_shape.cpp
-        process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp
-        run.cpp run_label.cpp rungs.cpp scheduling_options.cpp statistics.cpp stay_open_runner.cpp
-        stderr_log.cpp stop_watchdog.cpp substitution.cpp task.cpp task_environment.cpp
-        task_output.cpp verdict.cpp waiting_tasks.cpp worker.cpp worker_events.cpp
+        pause_watch.cpp process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp
+        queue_supervisor.cpp roll_call_responder.cpp run.cpp run_label.cpp rungs.cpp
+        scheduling_options.cpp statistics.cpp stay_open_runner.cpp stderr_log.cpp stop_watchdog.cpp
+        substitution.cpp task.cpp task_environment.cpp task_output.cpp verdict.cpp waiting_tasks.cpp
+        worker.cpp worker_events.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(check
     SOURCES help_text.cpp run.cpp
     USES taskwire_tools_cli taskwire_tools_health)
 taskwire_add_room(failed
-    SOURCES copies.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp options.cpp
-        queue_reader.cpp result.cpp returner.cpp run.cpp run_marks.cpp selection.cpp
-    USES taskwire_tools_broker)
+    SOURCES copies.cpp error_summary.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp
+        options.cpp result.cpp run.cpp selection.cpp
+    USES taskwire_tools_browse)
+taskwire_add_room(admin
+    SOURCES move.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp top.cpp work_queue_pass.cpp
+    USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp run.cpp unused_rungs.cpp
     USES taskwire_tools_broker)
@@ -118,7 +130,7 @@ taskwire_add_room(bench
 taskwire_add_room(program
     SOURCES overview.cpp subcommands.cpp
     USES taskwire_tools_producer taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology
-        taskwire_tools_check taskwire_tools_bench)
+        taskwire_tools_admin taskwire_tools_check taskwire_tools_bench)
 
 # Under these names the program runs one subcommand.
 set(link_names taskwire-producer taskwire-worker taskwire-bench)

@@ -57,7 +57,7 @@ class Vocabulary(unittest.TestCase):
     def test_texts_for_users_have_no_private_words(self):
         root = TOOLS.parent
         texts = {each: each.read_text(encoding="utf-8") for pattern in (
-            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/*/help.txt")
+            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/help/*.txt")
             for each in root.glob(pattern)}
         for each in TOOLS.glob("*/*.[ch]pp"):
             code = re.sub(r"(^| )//.*", "", each.read_text(encoding="utf-8"), flags=re.M)

@@ -23,8 +23,8 @@ taskwire_add_room_test(cli EXHAUSTIVE
     mistakes_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
 taskwire_add_room_test(task_format
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
-    property_builder_test.cpp queue_plan_test.cpp task_copy_test.cpp task_line_test.cpp
-    task_parser_test.cpp)
+    property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp
+    task_line_test.cpp task_parser_test.cpp)
 taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
     breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
@@ -48,7 +48,9 @@ taskwire_add_room_test(worker
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
 taskwire_add_room_test(failed
-    failed_listing_test.cpp failed_options_test.cpp failed_selection_test.cpp failed_task_test.cpp)
+    error_summary_test.cpp failed_listing_test.cpp failed_options_test.cpp
+    failed_selection_test.cpp failed_task_test.cpp)
+taskwire_add_room_test(status status_views_test.cpp)
 taskwire_add_room_test(bench bench_options_test.cpp bench_parts_test.cpp)
 
 # The command lines of all tools.
@@ -57,10 +59,11 @@ target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_too
 taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
 # The help texts in the repository are those that the program prints.
-foreach(subcommand IN ITEMS producer worker failed topology check bench)
+foreach(subcommand IN ITEMS producer worker status top peek move purge pause resume failed topology
+        check bench)
     taskwire_add_test(tools.help-${subcommand} fast
         COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
-            ${PROJECT_SOURCE_DIR}/tools/${subcommand}/help.txt)
+            ${PROJECT_SOURCE_DIR}/tools/help/${subcommand}.txt)
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
@@ -92,7 +95,8 @@ function(add_worker_tests tier)
 endfunction()
 add_worker_tests(default broker commands ending failed faults limits output retry service
     stay_open supply)
-add_worker_tests(extra delay health log pairs policies rights scheduling stop_matrix topology)
+add_worker_tests(extra delay health log pairs policies rights scheduling status steering
+    stop_matrix topology)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

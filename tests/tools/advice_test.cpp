@@ -21,7 +21,7 @@ TEST_CASE("login refused") {
     const auto said = of(errc::login_refused, "ACCESS_REFUSED - Login was refused");
     CHECK(said.problem == "login refused for user 'app' at mq1:5671");
     CHECK(said.remedy ==
-          "check the password in --url-file or $AMQP_URL; 'guest' works only from localhost");
+          "check the user and the password in the URL; 'guest' works only from localhost");
     CHECK(to_int(said.code) == 77);
     const auto too_long = of(errc::login_refused, "its initial_frame_max may be too small");
     CHECK(too_long.problem ==

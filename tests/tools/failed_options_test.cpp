@@ -72,7 +72,9 @@ TEST_SUITE("failed options") {
 
     TEST_CASE("what is wrong") {
         CHECK(complaint({}) == "QUEUE is missing");
-        CHECK(complaint({"mails", "delete", "x"}) == "'delete' is not one of ls, show, retry, rm");
+        CHECK(complaint({"mails", "delete", "x"}) == "unknown action 'delete'; did you mean rm?");
+        CHECK(complaint({"retry", "all"}) ==
+              "'all' is not one of ls, show, retry, rm; QUEUE comes before the action");
         CHECK(complaint({"mails", "show"}) == "show takes one ID");
         CHECK(complaint({"mails", "ls", "x"}) == "ls takes no ID; use show for one task");
         CHECK(complaint({"mails", "--exit", "256"}).ends_with("from 0 to 255"));

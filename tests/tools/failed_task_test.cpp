@@ -1,8 +1,8 @@
 #include "delivered.hpp"
 
+#include <browse/run_marks.hpp>
 #include <failed/copies.hpp>
 #include <failed/failed_task.hpp>
-#include <failed/run_marks.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <doctest/doctest.h>
@@ -11,6 +11,8 @@
 #include <vector>
 
 namespace taskwire::tools::failed {
+
+using browse::run_marks;
 
 namespace {
 

@@ -70,8 +70,7 @@ TEST_CASE("an unknown option is named, with the one that was probably meant") {
     small_tool tool;
     CHECK(tool.complaint({"--delya=5", "q"}) == "unknown option '--delya'; did you mean --delay?");
     CHECK(tool.meant({"--delya=5", "q"}) == strings{"--delay=5"});
-    CHECK(tool.complaint({"--bogus"}) ==
-          "unknown option '--bogus'; put -- before a QUEUE that starts with '-'");
+    CHECK(tool.complaint({"--bogus"}) == "unknown option '--bogus'");
     CHECK(tool.meant({"--bogus"}).empty());
     CHECK(tool.complaint({"-mails"}) ==
           "unknown option '-mails'; put -- before a QUEUE that starts with '-'");
@@ -139,7 +138,8 @@ TEST_CASE("a command's options are its own") {
 TEST_CASE("near names") {
     const strings names{"exit-when-empty", "exit-when-idle", "retry", "json"};
     CHECK(nearest_name("rtery", names) == "retry");
-    CHECK(nearest_name("retries", names).empty());
+    CHECK(nearest_name("retries", names) == "retry"); // a synonym
+    CHECK(nearest_name("retrieve", names).empty());
     CHECK(nearest_name("exit-when", names).empty()); // two
     CHECK(nearest_name("exit-when-i", names) == "exit-when-idle");
     CHECK(nearest_name("jsn", names) == "json");

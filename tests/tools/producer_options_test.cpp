@@ -187,8 +187,7 @@ TEST_CASE("usage errors") {
     CHECK(failure_of({"\xef\xbb\xbfjobs"}) ==
           "QUEUE must not contain a byte order mark (BOM), which is invisible");
     CHECK(failure_of({"gr\xfcn"}) == "QUEUE must be valid UTF-8");
-    CHECK(failure_of({"q", "--nope"}) ==
-          "unknown option '--nope'; put -- before a QUEUE or BODY that starts with '-'");
+    CHECK(failure_of({"q", "--nope"}) == "unknown option '--nope'");
     CHECK(failure_of({"q", "-5"}) ==
           "unknown option '-5'; put -- before a QUEUE or BODY that starts with '-'");
     CHECK(failure_of({"q", "-0", "-w"}) ==

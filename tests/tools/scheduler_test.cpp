@@ -82,7 +82,7 @@ TEST_SUITE("scheduler") {
                 const auto task = at.deliver("a", 0, attempt);
                 at.end(task, run_status::failed).publish(task);
             }
-            CHECK(at.tasks.is_paused(0) == counts_every_failure);
+            CHECK(at.tasks.is_breaker_open(0) == counts_every_failure);
         }
     }
 

@@ -11,6 +11,7 @@ CHANNEL_OPEN, CHANNEL_OPEN_OK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK = (20, 10), (20, 
 DECLARE, DECLARE_OK, SELECT, SELECT_OK = (50, 10), (50, 11), (85, 10), (85, 11)
 QOS, QOS_OK, CONSUME, CONSUME_OK, CANCEL, CANCEL_OK = ((60, each) for each in (10, 11, 20, 21, 30, 31))
 PUBLISH, RETURN, DELIVER, ACK = (60, 40), (60, 50), (60, 60), (60, 80)
+DECLARE_EXCHANGE = (40, 10)
 GET, GET_EMPTY = (60, 70), (60, 72)
 
 
@@ -47,6 +48,7 @@ SAID = {
     CHANNEL_OPEN: lambda channel: method(channel, CHANNEL_OPEN_OK, b"\0\0\0\0"),
     # Empty, and somebody consumes from it: so it is no stream.
     DECLARE: lambda channel: method(channel, DECLARE_OK, short(b"q") + b"\0\0\0\0" + b"\0\0\0\1"),
+    DECLARE_EXCHANGE: lambda channel: closing(CHANNEL_CLOSE, channel, 404, b"NOT_FOUND - no exchange"),  # no pause
     SELECT: lambda channel: method(channel, SELECT_OK),
     QOS: lambda channel: method(channel, QOS_OK),
     CONSUME: lambda channel: method(channel, CONSUME_OK, short(b"c")),

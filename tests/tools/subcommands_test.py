@@ -12,7 +12,8 @@ import tempfile
 import unittest
 
 TASKWIRE = pathlib.Path(sys.argv.pop(1)).resolve()
-SUBCOMMANDS = ["producer", "worker", "failed", "topology", "check", "bench"]
+SUBCOMMANDS = ["producer", "worker", "status", "top", "peek", "move", "purge", "pause", "resume", "failed",
+               "topology", "check", "bench"]
 
 
 def run(*arguments, program=TASKWIRE, expect=0, **options):
@@ -57,6 +58,11 @@ class Names(unittest.TestCase):
         self.assertIn("\n  taskwire failed mails --json\n", run("failed", "mails", "--jsno", expect=64))
         self.assertEqual(run("failed", program=f"{TASKWIRE}-worker", expect=64),
                          "taskwire-worker: QUEUE is missing\n  see 'taskwire-worker failed --help'\n")
+        self.assertIn("\n  taskwire producer mails x\n", run("send", "mails", "x", expect=64))
+        self.assertIn("\n  taskwire worker --jobs 4 mails\n", run("worker", "--concurrency", "4", "mails", expect=64))
+        self.assertIn("give the queue as an argument", run("producer", "--queue", "mails", "x", expect=64))
+        self.assertIn("--create takes no value other than true or false", run("producer", "--create=x", expect=64))
+        self.assertIn("put --shell before it", run("worker", "mails", "echo hi", expect=78))
         self.assertIn("the subcommand comes first", run("-q", "worker", "mails", expect=64))
         self.assertNotIn("secret", run("amqp://app:secret@host", expect=64))
 
@@ -77,6 +83,10 @@ class Help(unittest.TestCase):
                 text = run(name, "--help")
                 self.assertLessEqual(max(map(len, text.splitlines())), 80)
                 self.assertRegex(text, rf"(?s)^taskwire {name}: .*\nUsage: .*\nExamples:\n.*\nExit status:\n  0  ")
+
+    def test_help_that_cannot_be_written_is_an_error(self):
+        with open("/dev/full", "wb") as full:
+            self.assertEqual(subprocess.run([TASKWIRE, "--help"], stdout=full, timeout=60).returncode, 75)
 
     def test_the_help_says_whether_a_missing_queue_is_created(self):
         self.assertRegex(run("worker", "--help"), r"--create .*\(the default\)")

@@ -39,8 +39,8 @@ bool holds(const delays& times, std::chrono::milliseconds time) {
 
 TEST_CASE("topology: the command line") {
     const auto options = parse({"mails"});
-    CHECK(options.queue == "mails");
-    CHECK(options.failed_queue == "mails.failed");
+    CHECK(options.queues.at(0).work == "mails");
+    CHECK(options.queues.at(0).failed == "mails.failed");
     CHECK(options.what == action::compare);
     CHECK(options.retries.times == retry_delays{}.times);
     CHECK(parse({"mails", "--print", "ctl"}).what == action::print_commands);
@@ -48,7 +48,7 @@ TEST_CASE("topology: the command line") {
     CHECK(parse({"mails", "--prune", "--retry", "5s"}).what == action::prune);
     CHECK_FALSE(parse({"mails", "--prune"}).is_confirmed);
     CHECK(failure_of({}) == "QUEUE is missing");
-    CHECK(failure_of({"a", "b"}) == "unexpected argument 'b'; topology takes one QUEUE");
+    CHECK(parse({"a", "b"}).queues.at(1).failed == "b.failed");
     CHECK(failure_of({"a", "--print", "xml"}) == "--print: 'xml' is neither ctl nor json");
     CHECK(failure_of({"a", "--print", "ctl", "--prune"}) == "give either --print or --prune");
 }
@@ -65,9 +65,11 @@ TEST_CASE("definitions hold each queue with its arguments") {
 
 TEST_CASE("commands give the rights that are needed, and only as a comment") {
     const auto text = render_commands({plan_retry_queue("a.b", 10s)},
-                                      {"nov", "app\nreboot", "a.b", "a.b.failed"});
-    CHECK(text.find("# rabbitmqctl set_permissions -p nov 'app reboot' '^a\\.b\\.lease\\..+$' "
-                    "'^amq\\.default$' '^(a\\.b|a\\.b\\.failed|a\\.b\\.(retry|lease)\\..+)$'\n") !=
+                                      {"nov", "app\nreboot", {{"a.b", "a.b.failed"}}});
+    CHECK(text.find("# rabbitmqctl set_permissions -p nov 'app reboot' "
+                    "'^a\\.b\\.(lease\\..+|roll-call|paused)$' "
+                    "'^amq\\.default$' "
+                    "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease)\\..+|roll-call))$'\n") !=
           std::string::npos);
 }
 

@@ -238,7 +238,7 @@ class Refusals(WorkerCase):
     def test_a_wrong_password(self):
         err = self.refused(self.queue, expect=77, url=f"amqp://guest:secret@{self.where()}")
         self.assertEqual(err, f"taskwire-worker: login refused for user 'guest' at {self.where()}\n"
-                              "  check the password in --url-file or $AMQP_URL; 'guest' works only "
+                              "  check the user and the password in the URL; 'guest' works only "
                               "from localhost\n")
 
     def test_no_broker(self):

@@ -85,7 +85,7 @@ class Leases(LeaseCase):
                 self.publish(b"task")  # without an id, by which it could be known again
                 process, gate = self.begin()
                 if self.needs_lease:
-                    self.assertIn("takes it back after 2.0s, so it is held in a lease queue",
+                    self.assertIn("back 2.0s after its delivery, so it is held in a lease queue",
                                   self.hear(process, "has run for"))
                 self.outlast_the_broker()
                 gate.let_go()

@@ -67,6 +67,17 @@ class Limits(ProcessCase):
         _, err = self.work("-j", "2", "--exit-when-empty", "few", "true", url=self.url_of("-few"))
         self.assertIn("2 ok", err)
 
+    def test_the_queue_of_the_roll_call_makes_room_for_a_retry_queue(self):
+        subprocess.run([BROKER_SH, "ctl", FOLDER, "eval", SETUP % (self.name + "-own")], check=True,
+                       stdout=subprocess.DEVNULL, timeout=300)
+        self.name += "-own"
+        self.produce("other", "1")
+        self.produce("jobs", "1")
+        _, err = self.work("--retry", "1s", "--exit-when-empty", "jobs", "--shell", "[ $TASK_ATTEMPT = 2 ]",
+                           url=self.url_of())
+        self.assertIn("deleted 'jobs.roll-call' to make room", err)
+        self.assertIn("1 ok, 1 retried, 0 failed", err)
+
     def test_a_limit_of_queues_is_named(self):
         limit = "vhost '%s-full' may have no more than 0" % self.name
         self.assertIn(limit, self.produce("jobs", "1", vhost="-full", expect=78))

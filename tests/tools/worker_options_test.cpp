@@ -189,7 +189,7 @@ TEST_SUITE("worker options") {
 
     TEST_CASE("what is wrong is named") {
         CHECK(complaint({}) == "QUEUE is missing");
-        CHECK(complaint({"--bogus", "q"}).starts_with("unknown option '--bogus'; put -- "));
+        CHECK(complaint({"--bogus", "q"}) == "unknown option '--bogus'");
         CHECK(complaint({"q", "-Z", "cmd"}).starts_with("unknown option '-Z'"));
         CHECK(complaint({"q", "--prefetch", "65536"}) ==
               "--prefetch: '65536' is not a number from 1 to 65535");

@@ -50,6 +50,7 @@ class Printed(RightsCase):
         self.obey(self.tool(worker_support.WORKER, "topology", self.queue, "--print", "ctl"))
         self.runs_a_batch()
         self.keeps_failed_tasks()
+        self.inspects_and_steers()
         if self.version < (4, 3):  # later ones wait for as long as we want
             self.takes_a_lease()
 
@@ -84,6 +85,32 @@ class Printed(RightsCase):
         self.assertIn("exit status 1", self.tool(worker_support.WORKER, "failed", self.queue))
         self.tool(worker_support.WORKER, "failed", self.queue, "retry", "all")
         self.work("--once", self.queue, "true")
+
+    def inspects_and_steers(self):
+        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
+        self.tool(taskwire, "pause", self.queue)
+        self.tool(taskwire, "producer", self.queue, "a", "b")
+        worker = self.start(self.queue, "true")
+        until(lambda: "is paused" in self.tool(taskwire, "status", self.queue), "the worker's answer")
+        self.assertIn("ready 2", self.tool(taskwire, "top", "-n", "1", self.queue))
+        self.assertEqual(self.tool(taskwire, "peek", "--json", self.queue).count("\n"), 2)
+        self.tool(taskwire, "move", "-n", "1", self.queue, self.failed)
+        self.tool(taskwire, "purge", "--all", "-y", self.queue)
+        self.tool(taskwire, "resume", self.queue)
+        worker.terminate()
+        self.assertIn("0 ok", self.finish(worker, 0)[1])
+
+    def test_a_command_names_the_permission_that_it_lacks(self):
+        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
+        self.given(b"task")
+        self.allow("^$", f"^{self.queue}$", "^$")
+        for arguments, missing in ((["pause"], "configure"), (["resume"], "configure"), (["peek"], "read"),
+                                   (["purge", "-y"], "read"), (["move", self.queue, "--to-url", self.broker], "read")):
+            with self.subTest(arguments[0]), self.assertRaises(subprocess.CalledProcessError) as refusal:
+                self.tool(taskwire, *arguments, self.queue)
+            self.assertEqual(refusal.exception.returncode, 77, refusal.exception.stderr)
+            self.assertIn(f"{missing} permission", refusal.exception.stderr)
+        self.assertEqual(self.count(), 1)
 
     def takes_a_lease(self):
         gate = Gate(self.folder.name)

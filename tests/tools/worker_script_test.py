@@ -30,6 +30,10 @@ def first_then(first, method):
 
 
 class Script(ProcessCase):
+    def command(self, *arguments, **options):
+        """The scripts take each consumer for one of tasks."""
+        return super().command("--no-roll-call", *arguments, **options)
+
     def serve(self, said, version=None, product=None):
         self.server = Server(said, version=version, product=product)
         self.addCleanup(self.server.stop)

@@ -17,6 +17,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "
 from chaos_support import Broker  # noqa: E402
 
 PRODUCER, WORKER, URL, BROKER_SH = "", "", "", ""  # set by use()
+BROKER_DIR = ""  # set by main()
 PATIENCE_S = 60
 
 
@@ -28,8 +29,9 @@ def use(producer, worker, url, broker_sh=""):
 
 def main():
     """Runs a file's tests; its arguments are PRODUCER WORKER BROKER_SH BROKER_DIR."""
-    producer, worker, broker_sh, directory = sys.argv[1:5]
-    use(producer, worker, subprocess.check_output([broker_sh, "url", directory], text=True).strip(), broker_sh)
+    global BROKER_DIR
+    producer, worker, broker_sh, BROKER_DIR = sys.argv[1:5]
+    use(producer, worker, subprocess.check_output([broker_sh, "url", BROKER_DIR], text=True).strip(), broker_sh)
     unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
 
 

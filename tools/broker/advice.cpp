@@ -287,7 +287,7 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
                 "a long token needs a higher initial_frame_max in the broker's rabbitmq.conf",
                 exit_code::no_permission};
         return {fmt::format("login refused for user '{}' at {}", context.user, context.hosts),
-                "check the password in --url-file or $AMQP_URL; 'guest' works only from localhost",
+                "check the user and the password in the URL; 'guest' works only from localhost",
                 exit_code::no_permission};
     case errc::no_common_mechanism:
         return {fmt::format("no login mechanism in common with {}: {}", context.hosts, text),

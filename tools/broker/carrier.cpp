@@ -91,6 +91,12 @@ asio::awaitable<void> carrier::open_if_closed() {
 
 asio::awaitable<publish_outcome> carrier::publish(std::string_view queue, const message_copy& copy,
                                                   std::string_view body) {
+    return publish(queue, copy.properties(), body);
+}
+
+asio::awaitable<publish_outcome> carrier::publish(std::string_view queue,
+                                                  spec::basic::properties properties,
+                                                  std::string_view body) {
     if (!is_open()) {
         const turn alone = co_await take_turn(true);
         co_await open_if_closed();
@@ -101,7 +107,7 @@ asio::awaitable<publish_outcome> carrier::publish(std::string_view queue, const 
     const publisher on = publisher_;
     const std::uint64_t used = generation_;
     const spec::basic::publish method = to_queue(queue);
-    auto outcome = co_await on.publish(method, copy.properties(), body);
+    auto outcome = co_await on.publish(method, properties, body);
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
                                (outcome.what() == publish_outcome::kind::refused &&
                                 outcome.code() != errc::header_exceeds_frame_max);
@@ -115,9 +121,9 @@ asio::awaitable<void> carrier::ready() {
     co_await publisher_.ready();
 }
 
-void carrier::publish(std::string_view queue, const message_copy& copy, std::string_view body,
-                      std::function<void(const publish_outcome&)> done) {
-    publisher_.publish(to_queue(queue), copy.properties(), body, std::move(done));
+void carrier::publish(std::string_view queue, const spec::basic::properties& properties,
+                      std::string_view body, std::function<void(const publish_outcome&)> done) {
+    publisher_.publish(to_queue(queue), properties, body, std::move(done));
 }
 
 asio::awaitable<void> carrier::drain() {
@@ -159,6 +165,18 @@ asio::awaitable<channel> carrier::open_channel() {
     co_await open_if_closed();
     channel opened = co_await connection_.open_channel();
     co_return opened;
+}
+
+asio::awaitable<consumer> carrier::open_consumer(std::string queue, consumer_options options) {
+    const turn alone = co_await take_turn(true);
+    co_await open_if_closed();
+    try {
+        consumer opened = co_await consumer::open(connection_, queue, options);
+        co_return opened;
+    } catch (...) {
+        publisher_ = {}; // a limit on channels closes the whole connection
+        throw;
+    }
 }
 
 asio::awaitable<void> carrier::rest() {

@@ -5,6 +5,7 @@
 #include <task_format/message_copy.hpp>
 
 #include <taskwire/connection.hpp>
+#include <taskwire/consumer.hpp>
 #include <taskwire/publisher.hpp>
 
 #include <chrono>
@@ -41,12 +42,14 @@ class carrier {
     /// Only `confirmed` means that `queue` has the copy.
     asio::awaitable<publish_outcome> publish(std::string_view queue, const message_copy& copy,
                                              std::string_view body);
+    asio::awaitable<publish_outcome>
+    publish(std::string_view queue, spec::basic::properties properties, std::string_view body);
 
     /// For many copies in their order, by a tool that asks nothing meanwhile: ready() waits until
     /// one can be sent, `done` gets its outcome, and drain() awaits all outcomes.
     asio::awaitable<void> ready();
-    void publish(std::string_view queue, const message_copy& copy, std::string_view body,
-                 std::function<void(const publish_outcome&)> done);
+    void publish(std::string_view queue, const spec::basic::properties& properties,
+                 std::string_view body, std::function<void(const publish_outcome&)> done);
     asio::awaitable<void> drain();
 
     template <class Method>
@@ -67,6 +70,13 @@ class carrier {
     asio::awaitable<broker_version> version();
     /// A further channel on this connection. It ends with the connection, also by rest().
     asio::awaitable<channel> open_channel();
+    /// The same for a consumer.
+    asio::awaitable<consumer> open_consumer(std::string queue, consumer_options options);
+
+    /// Deletes a queue that the tool can do without, and returns true, if there is one.
+    using queue_reclaimer = std::function<asio::awaitable<bool>()>;
+    void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
+    const queue_reclaimer& reclaimer() const { return reclaim_; }
 
     /// True if the broker has stopped reading from the latest connection: a memory or disk alarm.
     bool is_blocked() const { return is_blocked_ && *is_blocked_; }
@@ -110,6 +120,7 @@ class carrier {
     std::shared_ptr<bool> is_lost_;    // that connection
     std::shared_ptr<bool> is_blocked_; // the same
     publisher publisher_;              // null while there is no channel
+    queue_reclaimer reclaim_;
     wake_up changed_;
     std::uint64_t generation_ = 0; // of the channel
     std::size_t publishing_count_ = 0;

@@ -150,12 +150,21 @@ asio::awaitable<std::string> declare(client on, planned_queue what) {
 }
 
 asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
-    try {
-        co_await by.request(order_for(what));
-    } catch (const error& fault) {
-        co_return difference_of(fault);
+    for (bool may_reclaim = by.reclaimer() != nullptr;; may_reclaim = false) {
+        std::optional<error> refusal;
+        try {
+            co_await by.request(order_for(what));
+            co_return std::string{};
+        } catch (const error& fault) {
+            refusal.emplace(fault);
+        }
+        bool has_room = may_reclaim && refusal->reason() != nullptr &&
+                        refusal->reason()->text.find("queue limit in") != std::string::npos;
+        if (has_room)
+            has_room = co_await by.reclaimer()();
+        if (!has_room)
+            co_return difference_of(*refusal);
     }
-    co_return std::string{};
 }
 
 asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type type,

@@ -92,7 +92,7 @@ asio::awaitable<queue_answer> survey(carrier& by, std::string queue);
 /// Throws unless the queue exists, may be read, and has a leader that answers.
 asio::awaitable<void> require_leader(carrier& by, std::string queue);
 
-/// The same as with a client.
+/// The same as with a client. At a queue limit it first tries carrier::reclaimer().
 asio::awaitable<std::string> declare(carrier& by, planned_queue what);
 /// Uses the queue that is there, also if the user may declare none.
 asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue);

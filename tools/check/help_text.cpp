@@ -8,7 +8,7 @@ command_help help_text() {
         .usage = {"ADDRESS [OPTIONS]"},
         .examples = {{"taskwire check 8080", "is the worker ready?"},
                      {"taskwire check http://127.0.0.1:8080/metrics", "print its metrics"},
-                     {"taskwire check unix:/run/mails.sock:/live", "/live, over a Unix socket"}},
+                     {"taskwire check unix:/run/mails.sock:/live", "liveness, via a Unix socket"}},
         .description = {"ADDRESS is the address that you gave to the worker's --health, or a "
                         "URL. Without a path, or with / alone, the request goes to /ready. The "
                         "body of the response is printed."},

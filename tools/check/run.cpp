@@ -40,7 +40,8 @@ command_table table_of(question& out) {
                           "How long to wait for a response"},
                          {"-h,--help",
                           {.target = built_in::help},
-                          "Print a summary (-h) or this text (--help)"}}}}};
+                          "Print a summary (-h) or this text (--help)"},
+                         {"--version", {.target = built_in::version}, "Print the version"}}}}};
 }
 
 /// Where the address ends and the HTTP path follows: `HOST:PORT/PATH` or `SOCKET:/PATH`.

@@ -23,7 +23,11 @@ std::string without_padding(std::string text) {
 
 /// CLI11's errors about the number of values begin with the option's name.
 std::string describe(const CLI::Error& fault, const command_table& table) {
+    constexpr std::string_view bad_flag = "Could not convert: ";
     const std::string_view text = fault.what();
+    if (text.starts_with(bad_flag))
+        return fmt::format("{} takes no value other than true or false",
+                           text.substr(bad_flag.size(), text.find(" =") - bad_flag.size()));
     const option* const row = table.find(text.substr(0, text.find(':')));
     if (row == nullptr || fault.get_name() != "ArgumentMismatch")
         return fault.what();
@@ -219,6 +223,10 @@ bool ends_with_literal(const CLI::App& app) {
 }
 
 } // namespace
+
+const char* version_number() {
+    return TASKWIRE_VERSION;
+}
 
 std::string version_text() {
     return "taskwire " TASKWIRE_VERSION "\n";

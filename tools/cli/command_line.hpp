@@ -32,6 +32,9 @@ command_line parse_command_line(const command_table& table,
                                 const std::vector<std::string>& arguments,
                                 std::vector<std::string>& warnings);
 
+/// "0.2.1"
+const char* version_number();
+
 /// What --version prints.
 std::string version_text();
 

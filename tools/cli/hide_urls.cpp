@@ -11,16 +11,14 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::string_view url_option = "--url";
 /// The short options without a value: -u may follow them in the same argument.
-constexpr std::string_view flags = "0hlqvw";
+constexpr std::string_view flags = "0hlqvwy";
 
-/// Where the URL begins if `argument` is -u or --url: at its end if the URL is the next argument.
+/// Where the URL begins if `argument` takes one: at its end if the URL is the next argument.
 std::optional<std::size_t> url_position(std::string_view argument) {
-    if (argument == url_option)
-        return argument.size();
-    if (argument.starts_with(url_option) && argument[url_option.size()] == '=')
-        return url_option.size() + 1;
+    const std::string_view name = argument.substr(0, argument.find('='));
+    if (name == "--url" || name == "--to-url")
+        return std::min(name.size() + 1, argument.size());
     const std::size_t letter = argument.find_first_not_of(flags, 1);
     if (letter == std::string_view::npos || argument.front() != '-' || argument[letter] != 'u')
         return std::nullopt;

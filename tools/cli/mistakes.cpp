@@ -58,19 +58,20 @@ bool is_long_option(const command_table& table, std::string_view name) {
     const std::string problem = argument.front() == '-'
                                     ? fmt::format("unknown option '{}'", shown(argument))
                                     : fmt::format("'{}' starts with a long dash", shown(argument));
+    if (name == "--queue")
+        throw usage_error(problem + "; give the queue as an argument");
     const std::string meant = nearest_option(table, without_dashes(name));
     if (!meant.empty())
         throw usage_error(fmt::format("{}; did you mean {}?", problem, meant),
                           {argument, {meant + argument.substr(name.size())}});
-    if (table.operands.empty())
+    if (table.operands.empty() || argument.starts_with("--"))
         throw usage_error(problem);
     // `--` would also turn the options that follow into operands.
     const bool has_more_options =
         !table.ends_with_command &&
         std::any_of(std::ranges::find(arguments, argument) + 1, arguments.end(),
                     [](const std::string& each) { return each.starts_with('-'); });
-    const bool can_correct =
-        shown(argument) == argument && !argument.starts_with("--") && !has_more_options;
+    const bool can_correct = shown(argument) == argument && !has_more_options;
     throw usage_error(
         fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands),
         {argument, can_correct ? argument_list{"--", argument} : argument_list{}});
@@ -104,7 +105,7 @@ void check_value(const command_table& table, const argument_list& arguments,
 }
 
 /// The whole argument: of `-qx`, CLI11 takes -q and leaves `-x`.
-const std::string& origin_of(const std::string& unclaimed, const argument_list& arguments) {
+std::string origin_of(const std::string& unclaimed, const argument_list& arguments) {
     if (std::ranges::count(arguments, unclaimed) > 0)
         return unclaimed;
     const auto found = std::ranges::find_if(arguments, [&](const std::string& each) {

@@ -10,6 +10,12 @@ namespace {
 
 constexpr std::size_t beginning_size_min = 3;
 
+/// What other tools call our subcommands, actions and options.
+constexpr std::pair<std::string_view, std::string_view> synonyms[] = {
+    {"publish", "producer"}, {"send", "producer"},    {"consume", "worker"},
+    {"list", "ls"},          {"delete", "rm"},        {"remove", "rm"},
+    {"retries", "retry"},    {"concurrency", "jobs"}, {"exit-on-empty", "exit-when-empty"}};
+
 /// How many letters must be inserted, deleted, replaced, or exchanged with the next one.
 /// Source: optimal string alignment distance.
 std::size_t distance(std::string_view from, std::string_view to) {
@@ -32,6 +38,9 @@ std::size_t distance(std::string_view from, std::string_view to) {
 } // namespace
 
 std::string nearest_name(std::string_view typed, const std::vector<std::string>& names) {
+    for (const auto& [theirs, ours] : synonyms)
+        if (typed == theirs && std::ranges::count(names, ours) > 0)
+            return std::string(ours);
     // Of a short word, two letters are too much.
     std::size_t least = typed.size() < 5 ? 2 : 3;
     std::string result;

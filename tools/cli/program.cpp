@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <exception>
 #include <new>
 #include <system_error>
@@ -53,7 +55,11 @@ int run_program(invocation call, std::span<char*> arguments, entry_point run) {
     call.arguments.assign(arguments.begin(), arguments.end());
     try {
         hide_urls({arguments.begin(), arguments.end()});
-        return run(call);
+        const int exit_status = run(call);
+        if ((std::fflush(stdout) != 0 || std::ferror(stdout) != 0) && errno != EPIPE &&
+            exit_status == 0)
+            throw std::runtime_error("cannot write to stdout");
+        return exit_status;
     } catch (const usage_error& fault) {
         const bool is_usage = fault.code() == exit_code::usage;
         says.error(fault.what(), is_usage ? remedy_for(call, fault.meant()) : "");

@@ -36,13 +36,13 @@ std::string parse_heartbeat(const std::string& text, std::optional<std::chrono::
 }
 
 /// The first line of a file whose content must never be shown.
-std::string read_url_file(const std::string& path) {
+std::string read_url_file(const std::string& path, const std::string& option) {
     if (path.find("://") != std::string::npos)
-        throw usage_error("--url-file needs a file that holds the URL");
-    const std::string content = read_text_file("--url-file", path);
+        throw usage_error(option + " needs a file that holds the URL");
+    const std::string content = read_text_file(option.c_str(), path);
     std::string line(trimmed(std::string_view{content}.substr(0, content.find('\n'))));
     if (line.empty())
-        throw usage_error(fmt::format("--url-file: the first line of {} is empty", path));
+        throw usage_error(fmt::format("{}: the first line of {} is empty", option, path));
     return line;
 }
 
@@ -55,20 +55,20 @@ std::string joined(const std::vector<std::string>& urls) {
 
 struct sourced_url {
     std::string text;
-    const char* source; // for messages
+    std::string source; // for messages
 };
 
-sourced_url find_url(const shared_options& options) {
+sourced_url find_url(const shared_options& options, const std::string& url_option = "--url") {
     if (!options.urls.empty())
-        return {joined(options.urls), "--url"};
+        return {joined(options.urls), url_option};
     if (!options.url_file.empty())
-        return {read_url_file(options.url_file), "--url-file"};
+        return {read_url_file(options.url_file, url_option + "-file"), url_option + "-file"};
     const char* from_environment = std::getenv("AMQP_URL");
     const bool is_set = from_environment != nullptr && *from_environment != '\0';
     return {std::string(is_set ? trimmed(from_environment) : url_default), "$AMQP_URL"};
 }
 
-void check_urls(std::string_view urls, const char* source) {
+void check_urls(std::string_view urls, const std::string& source) {
     while (true) {
         const std::size_t comma = std::min(urls.find(','), urls.size());
         uri parsed;
@@ -266,8 +266,9 @@ std::string choose_url(const shared_options& options) {
     return find_url(options).text;
 }
 
-connect_options resolve(const shared_options& options, const std::string& connection_name) {
-    const auto [urls, source] = find_url(options);
+connect_options resolve(const shared_options& options, const std::string& connection_name,
+                        const std::string& url_option) {
+    const auto [urls, source] = find_url(options, url_option);
     check_urls(urls, source);
     connect_options result;
     try {

@@ -73,9 +73,10 @@ std::vector<binding> bindings_of(const shared_options& options);
 /// *Errors*: throws usage_error.
 std::string choose_url(const shared_options& options);
 
-/// Where to connect, by choose_url() and the other options.
+/// Where to connect, by choose_url() and the other options. Errors name `url_option`.
 /// *Errors*: throws usage_error; its text shows URLs without passwords.
-connect_options resolve(const shared_options& options, const std::string& connection_name);
+connect_options resolve(const shared_options& options, const std::string& connection_name,
+                        const std::string& url_option = "--url");
 
 /// Parses `forever`, `no` or a duration. Errors: returns what is wrong, "" if nothing is.
 std::string parse_reconnect(const std::string& text, reconnect_choice& out);

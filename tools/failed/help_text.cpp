@@ -7,7 +7,7 @@ command_help help_text() {
         .summary = "list, show, retry or delete failed tasks",
         .usage = {"QUEUE [ls] [OPTIONS]", "QUEUE show|retry|rm ID... [OPTIONS]",
                   "QUEUE retry|rm all [OPTIONS]"},
-        .examples = {{"taskwire failed mails", "list the tasks in mails.failed"},
+        .examples = {{"taskwire failed mails", "count by error, then list the tasks"},
                      {"taskwire failed mails show 0193d5c0", "show one task and its stderr"},
                      {"taskwire failed mails retry all", "move them all back to mails"},
                      {"taskwire failed mails ls --error 'timed? ?out' --older 24h",
@@ -19,7 +19,8 @@ command_help help_text() {
                       "retry the tasks whose command exited with status 69"},
                      {"taskwire failed mails rm all --older 30d", "delete old tasks"}},
         .description =
-            {"An ID is a message id as ls prints it, the tag that prefixes the output of the task, "
+            {"Without an action, the list comes after a summary by error. ls prints only the list.",
+             "An ID is a message id as ls prints it, the tag that prefixes the output of the task, "
              "or a unique prefix of at least four characters. show takes one ID.",
              "ls and show keep all tasks and their order. To do so they read the whole queue, even "
              "with --limit. Other readers cannot see the tasks that this command is holding.",

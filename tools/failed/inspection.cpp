@@ -1,7 +1,8 @@
 #include <failed/inspection.hpp>
 
+#include <failed/copies.hpp>
 #include <failed/listing.hpp>
-#include <io/descriptor.hpp>
+#include <io/confirmation.hpp>
 #include <io/escalate.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
@@ -9,14 +10,9 @@
 #include <units/number.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <asio/posix/stream_descriptor.hpp>
-#include <asio/redirect_error.hpp>
 #include <fmt/format.h>
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <exception>
 #include <memory>
@@ -24,6 +20,8 @@
 #include <utility>
 
 namespace taskwire::tools::failed {
+
+using browse::read_task;
 
 namespace {
 
@@ -48,19 +46,12 @@ inspection::inspection(asio::io_context& io, failed_options& options, const conn
       say_(say),
       context_(make_advice_context(say.tool(), to, options.failed_queue)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      probe_changed_(strand_),
-      copies_(strand_, with_alarm_reports(to)),
+      pass_(strand_, to, say),
       names_(options.ids),
-      signals_(strand_),
-      now_s_(seconds_since_1970()) {
-    how_.connect = to;
-    how_.recovery.reconnect_for = std::chrono::milliseconds::zero();
-}
+      now_s_(seconds_since_1970()) {}
 
 inspection_result inspection::run() {
     const auto on_end = [this](const std::exception_ptr& fault) {
-        signals_.stop();
-        say_.line().erase();
         say_.line().detach();
         escalate(fault);
     };
@@ -78,15 +69,8 @@ asio::awaitable<void> inspection::work() {
     }
     if (failure)
         fail(advise(*failure, context_));
-    co_await copies_.drain();
-    co_await copies_.rest();
-    if (returned_)
-        returned_->keep_all();
-    if (reader_) {
-        const bool are_back = co_await reader_->close();
-        if (!are_back)
-            returned_->warn_of_hidden_tasks();
-    }
+    co_await pass_.close();
+    result_.ended_by = pass_.signal();
     if (has_looked_) {
         if (!result_.is_cut_short())
             result_.missing = names_.missing();
@@ -96,17 +80,13 @@ asio::awaitable<void> inspection::work() {
         if (result_.has_found_none() && say_.verbosity() >= 0)
             co_await count_waiting();
     }
-    if (client_) {
-        std::error_code lost;
-        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
-    }
+    co_await pass_.disconnect();
 }
 
 asio::awaitable<void> inspection::inspect() {
-    client_ = co_await client::open(strand_, how_);
+    co_await pass_.connect();
     co_await correct_names();
-    reader_ = std::make_unique<queue_reader>(client_, options_.failed_queue);
-    const bool is_there = co_await reader_->open();
+    const bool is_there = co_await pass_.open(options_.failed_queue);
     if (!is_there) {
         co_await explain_missing_queue();
         co_return;
@@ -114,19 +94,17 @@ asio::awaitable<void> inspection::inspect() {
     const bool goes_on = co_await is_wanted();
     if (!goes_on)
         co_return;
-    returned_ =
-        std::make_unique<returner>(client_, *reader_, copies_, marks_, say_, options_.failed_queue,
-                                   safe_policy(options_.queue, context_.vhost));
-    co_await returned_->prepare();
+    const browse::keeping_rules rules{copy_to_keep, is_altered_by_copying};
+    co_await pass_.prepare(rules, safe_policy(options_.queue, context_.vhost));
     const bool may_read = co_await check_for_alarm();
     if (!may_read)
         co_return;
-    signals_.start([this](int number) { on_signal(number); });
+    pass_.start();
     has_looked_ = true;
-    result_.present = reader_->count().value_or(0);
-    result_.has_company = reader_->has_company();
+    result_.present = pass_.reader().count().value_or(0);
     co_await read_all();
-    result_.held_elsewhere = reader_->held_elsewhere();
+    result_.has_company = pass_.has_company();
+    result_.held_elsewhere = pass_.reader().held_elsewhere();
     if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
         result_.has_company = false;
         result_.held_elsewhere = 0;
@@ -143,105 +121,48 @@ asio::awaitable<void> inspection::correct_names() {
         options_.failed_queue != failed_queue_of(typed)) {
         co_return;
     }
-    const bool has_failed_queue = co_await may_exist(client_, options_.failed_queue);
+    const bool has_failed_queue = co_await may_exist(pass_.connection(), options_.failed_queue);
     if (!has_failed_queue) {
         options_.queue = work;
         options_.failed_queue = typed;
     }
 }
 
-connect_options inspection::with_alarm_reports(connect_options to) {
-    to.on_blocked = [this](bool is_blocked, std::string_view reason) {
-        on_blocked(is_blocked, reason);
-    };
-    return to;
-}
-
-void inspection::on_blocked(bool is_blocked, std::string_view reason) {
-    alarm_reason_ = reason;
-    probe_changed_.now();
-    if (!has_looked_) // check_for_alarm() reports it
-        return;
-    say_.warning(describe_blocked(is_blocked, reason));
-    if (is_blocked)
-        say_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
-}
-
-/// The broker reports an alarm only to a connection that publishes, and stores what that has sent
-/// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
-asio::awaitable<bool> inspection::probe_for_alarm() {
-    try {
-        co_await copies_.ready();
-    } catch (const error&) {
-        co_return false; // the first copy reports it
-    }
-    const auto is_returned = std::make_shared<bool>(false);
-    is_probing_ = true;
-    copies_.publish("", message_copy({}, "", ""), "",
-                    [this, is_returned](const publish_outcome& outcome) {
-                        *is_returned = outcome.what() == publish_outcome::kind::returned;
-                        is_probing_ = false;
-                        probe_changed_.now();
-                    });
-    while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
-        co_await probe_changed_.wait();
-    const bool has_alarm = copies_.is_blocked();
-    if (has_alarm || !*is_returned)
-        co_await copies_.rest();
-    co_return has_alarm;
-}
-
 /// Returns false if an alarm rules the run out. `rm` always goes on: it may be what ends the alarm.
 asio::awaitable<bool> inspection::check_for_alarm() {
-    if (reader_->seems_empty())
+    const std::optional<std::string> found = co_await pass_.find_alarm();
+    if (!found)
         co_return true;
-    const bool has_alarm = co_await probe_for_alarm();
-    if (!has_alarm)
-        co_return true;
-    const std::string alarm =
-        fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
+    const std::string& alarm = *found;
     if (options_.what == action::retry ||
-        (options_.what != action::remove && returned_->is_requeue_counted())) {
+        (options_.what != action::remove && pass_.kept().is_requeue_counted())) {
         fail({fmt::format("{}, so no task of '{}' was read", alarm, options_.failed_queue),
               "try again when the alarm has ended", exit_code::temporary});
         co_return false;
     }
     say_.warning(fmt::format("{}; the remaining tasks are requeued instead of copied", alarm));
-    returned_->requeue_only();
+    pass_.kept().requeue_only();
     co_return true;
 }
 
 asio::awaitable<void> inspection::read_all() {
-    while (true) {
-        if (!is_selecting_ && !returned_->needs_the_rest())
-            reader_->stop();
-        auto task = co_await reader_->next();
-        if (task) {
-            show_progress();
-            co_await consider(*task);
-        } else if (reader_->is_full()) {
-            co_await returned_->make_room();
-        } else {
+    for (;;) {
+        auto task = co_await pass_.next();
+        if (!task)
             break;
-        }
+        co_await consider(*task);
     }
-    result_.present = std::max(result_.present, reader_->read());
-    co_await copies_.drain(); // the outcomes settle the originals
-    auto late = co_await reader_->surplus();
-    while (late) {
-        if (!take_repeat(*late))
-            returned_->add(std::move(*late));
-        late = co_await reader_->surplus();
-    }
+    result_.present = std::max(result_.present, pass_.reader().read());
+    co_await pass_.end_reading();
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
-        result_.checked -= is_selecting_ ? 0 : 1; // it is unknown whether this one was meant
-        if (is_selecting_ && names_.is_meant(about.id))
+        result_.checked -= pass_.skips_rest() ? 1 : 0; // it is unknown whether this one was meant
+        if (!pass_.skips_rest() && names_.is_meant(about.id))
             co_await treat(std::move(each), std::move(about));
         else
-            returned_->add(std::move(each));
+            pass_.keep(std::move(each));
     }
-    co_await returned_->finish();
+    co_await pass_.finish();
 }
 
 /// No method lists queues, so this asks for the retry queues that the options imply. The result is
@@ -249,7 +170,7 @@ asio::awaitable<void> inspection::read_all() {
 asio::awaitable<void> inspection::count_waiting() {
     const auto times = with_delay_queue_times(options_.retries.times);
     try {
-        const table server = co_await client_.server_properties();
+        const table server = co_await pass_.connection().server_properties();
         std::vector<std::string> queues;
         for (const std::chrono::milliseconds time : times) {
             queues.push_back(retry_queue_name(options_.queue, time));
@@ -257,7 +178,7 @@ asio::awaitable<void> inspection::count_waiting() {
                 queues.push_back(retry_queue_name(options_.queue, time, retry_priority::high));
         }
         for (const std::string& queue : queues) {
-            const auto ready = co_await count_ready(client_, queue);
+            const auto ready = co_await count_ready(pass_.connection(), queue);
             result_.waiting += ready.value_or(0);
         }
     } catch (const error& fault) {
@@ -267,7 +188,7 @@ asio::awaitable<void> inspection::count_waiting() {
 
 /// The failed queue is made when the first task fails, unless a worker has made both.
 asio::awaitable<void> inspection::explain_missing_queue() {
-    const bool has_worked = co_await may_exist(client_, options_.queue);
+    const bool has_worked = co_await may_exist(pass_.connection(), options_.queue);
     if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
         has_looked_ = true;
         co_return;
@@ -281,58 +202,41 @@ asio::awaitable<void> inspection::explain_missing_queue() {
 asio::awaitable<bool> inspection::is_wanted() {
     if (options_.what != action::remove || !options_.ids.empty() || options_.is_confirmed)
         co_return true;
-    const auto count = reader_->count();
+    const auto count = pass_.reader().count();
     say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ",
                                   options_.which.is_everything() ? "all" : "the matches among the",
                                   count ? grouped(*count) : "", options_.failed_queue));
-    const status_flags_guard flags(STDIN_FILENO); // the terminal is our parent's, too
-    asio::posix::stream_descriptor terminal(strand_, ::dup(STDIN_FILENO));
-    std::error_code fault;
-    co_await terminal.async_wait(asio::posix::stream_descriptor::wait_read,
-                                 asio::redirect_error(asio::use_awaitable, fault));
-    std::array<char, 64> answer{};
-    const bool has_answer = !fault && ::read(STDIN_FILENO, answer.data(), answer.size()) > 0;
-    co_return has_answer && (answer[0] == 'y' || answer[0] == 'Y');
-}
-
-/// Returns true, and takes the task, if this run has read it before.
-bool inspection::take_repeat(read_task& task) {
-    const run_marks::origin from = marks_.origin_of(task.message.headers());
-    if (from == run_marks::origin::unseen)
-        return false;
-    if (from == run_marks::origin::recopied) { // two runs would chase each other's copies
-        result_.has_company = true;
-        reader_->stop();
-    }
-    returned_->add_repeat(std::move(task));
-    return true;
+    const bool is_confirmed = co_await await_yes(strand_);
+    co_return is_confirmed;
 }
 
 asio::awaitable<void> inspection::consider(read_task& task) {
-    if (take_repeat(task))
-        co_return;
     failed_task about = describe(task.message);
     if (about.failed_at_s > now_s_ && task.message.properties().priority.value_or(0) > 0)
-        reader_->note_arrival(); // it has overtaken tasks that were there at the start
+        pass_.reader().note_arrival(); // it has overtaken tasks that were there at the start
     auto fit = id_finder::match::none;
-    if (is_selecting_) {
+    const std::string origin = source_queue_of(task.message);
+    const bool is_foreign = !origin.empty() && origin != options_.queue;
+    const bool is_selected = !is_foreign && options_.which.takes(about, now_s_);
+    if (is_selected && options_.shows_summary) // also beyond --limit
+        result_.errors.add(about.error);
+    if (!pass_.skips_rest()) {
         ++result_.checked;
-        const std::string origin = source_queue_of(task.message);
-        if (!origin.empty() && origin != options_.queue)
+        if (is_foreign)
             ++result_.skipped[origin];
-        else if (options_.which.takes(about, now_s_))
+        else if (is_selected)
             fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
     }
     result_.matched += fit != id_finder::match::none ? 1 : 0;
     if (fit == id_finder::match::whole) {
         co_await treat(std::move(task), std::move(about));
     } else if (fit == id_finder::match::none) {
-        returned_->add(std::move(task));
+        pass_.keep(std::move(task));
     } else if (options_.what == action::show) {
         show(task.message); // now, so that the task keeps its place; dropped if it is ambiguous
-        returned_->add(std::move(task));
+        pass_.keep(std::move(task));
     } else {
-        reader_->pin(task.where);
+        pass_.reader().pin(task.where);
         candidates_.push_back(std::move(task));
     }
 }
@@ -353,42 +257,43 @@ asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
         if (options_.json && options_.body_only)
             append_whole_task(result_.shown, task.message);
         if (options_.count_max != 0 && result_.listed.size() >= options_.count_max)
-            stop_selecting();
+            pass_.skip_rest();
         break;
     case action::show:
         show(task.message);
-        stop_selecting();
+        pass_.skip_rest();
         break;
     case action::retry:
         co_await retry(std::move(task));
         co_return;
     case action::remove:
-        reader_->acknowledge(task.where, [this](settle_result what) {
+        pass_.reader().acknowledge(task.where, [this](settle_result what) {
             ++(what == settle_result::sent ? result_.done : result_.not_done);
         });
         co_return;
     }
-    returned_->add(std::move(task));
+    pass_.keep(std::move(task));
 }
 
 asio::awaitable<void> inspection::retry(read_task task) {
     const auto kept = std::make_shared<read_task>(std::move(task));
-    message_copy copy = copy_for_retry(kept->message, new_ids_.next(), copies_.login());
-    marks_.mark_retried(copy.headers());
+    message_copy copy = copy_for_retry(kept->message, new_ids_.next(), pass_.copies().login());
+    pass_.marks().mark_retried(copy.headers());
     const auto on_outcome = [this, kept](const publish_outcome& outcome) {
         on_retried(*kept, outcome);
     };
-    co_await publish_copy(copies_, options_.queue, copy, kept->message.body(), on_outcome);
+    co_await browse::publish_copy(pass_.copies(), options_.queue, copy, kept->message.body(),
+                                  on_outcome);
 }
 
 void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     if (outcome.confirmed()) {
         ++result_.done;
         // If its channel has closed meanwhile, the task stays in the failed queue as well.
-        return reader_->acknowledge(task.where, [](settle_result) {});
+        return pass_.reader().acknowledge(task.where, [](settle_result) {});
     }
     ++result_.not_done;
-    returned_->add(std::move(task));
+    pass_.keep(std::move(task));
     if (outcome.what() == publish_outcome::kind::returned) {
         return fail({fmt::format("queue '{}' does not exist", options_.queue),
                      "start a worker first: it creates the queue", exit_code::configuration});
@@ -398,25 +303,7 @@ void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
                                   to_string(outcome.what()), outcome.text()));
     if (concerns_all(outcome))
-        stop_selecting();
-}
-
-/// The second signal has its usual effect: the broker takes all tasks back.
-void inspection::on_signal(int number) {
-    result_.ended_by = number;
-    signals_.release();
-    stop_selecting();
-    reader_->stop();
-    if (copies_.is_blocked()) // no confirm would come
-        copies_.close();
-}
-
-void inspection::show_progress() {
-    const auto now = redrawn_line::clock::now();
-    if (say_.line().due(now)) {
-        say_.line().update(
-            fmt::format("{} of {} read", grouped(reader_->read()), grouped(result_.present)), now);
-    }
+        pass_.skip_rest();
 }
 
 void inspection::fail(const advice& what) {
@@ -424,7 +311,7 @@ void inspection::fail(const advice& what) {
         result_.problem = what.code;
         say_.error(what.problem, what.remedy);
     }
-    stop_selecting();
+    pass_.skip_rest();
 }
 
 } // namespace taskwire::tools::failed

@@ -1,5 +1,6 @@
 #include <failed/listing.hpp>
 
+#include <console/text_table.hpp>
 #include <failed/selection.hpp>
 #include <task_format/task_line.hpp>
 #include <units/size.hpp>
@@ -40,27 +41,6 @@ row cells_of(const failed_task& task, std::size_t id_size) {
             format_size(task.body_size),
             task.body_start,
             printable(task.error)};
-}
-
-/// fmt knows which characters take two columns of a terminal: it does not pad them to that width.
-std::size_t columns_of(std::string_view character) {
-    const bool is_wide =
-        character.size() > 1 && fmt::formatted_size("{:2}", character) == character.size();
-    return is_wide ? 2 : 1;
-}
-
-/// Cuts a line to a number of terminal columns, but no character in two.
-void cut(std::string& line, std::size_t width_max) {
-    std::size_t width = 0;
-    for (std::size_t i = 0; i < line.size();) {
-        std::size_t end = i + 1;
-        while (end < line.size() && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U)
-            ++end;
-        width += columns_of(std::string_view(line).substr(i, end - i));
-        if (width > width_max)
-            line.resize(i);
-        i = end;
-    }
 }
 
 /// The error comes first: it gets what it needs, up to two thirds of the room or error_width_min.
@@ -123,7 +103,7 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
                         widths[1], cells[2], widths[2], cells[3], widths[3], cells[4], widths[4]);
         std::string& error = cells[error_column];
         if (widths[body_column] != 0) {
-            cut(cells[body_column], widths[body_column]);
+            cut_to_width(cells[body_column], widths[body_column]);
             line += fmt::format("{:<{}}  ", cells[body_column], widths[body_column]);
         } else if (error.size() > room) { // the exit status has its own column
             const std::string status = fmt::format("exit status {}: ", cells[3]);
@@ -133,7 +113,7 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
         line += error;
         line.erase(line.find_last_not_of(' ') + 1);
         if (width_max != 0)
-            cut(line, width_max);
+            cut_to_width(line, width_max);
         return to(line + "\n");
     };
     return write(headings) && std::all_of(tasks.begin(), tasks.end(), [&](const failed_task& each) {

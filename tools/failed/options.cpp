@@ -2,6 +2,7 @@
 
 #include <broker/queues.hpp>
 #include <broker/retry_delays.hpp>
+#include <cli/nearest_name.hpp>
 #include <cli/takes.hpp>
 #include <failed/help_text.hpp>
 #include <units/duration.hpp>
@@ -67,7 +68,11 @@ action parse_action(const std::string& word) {
         if (word == name)
             return what;
     }
-    throw usage_error(fmt::format("'{}' is not one of ls, show, retry, rm", word));
+    if (const std::string meant = nearest_name(word, {"ls", "show", "retry", "rm"}); !meant.empty())
+        throw usage_error(fmt::format("unknown action '{}'; did you mean {}?", word, meant),
+                          {word, {meant}});
+    throw usage_error(
+        fmt::format("'{}' is not one of ls, show, retry, rm; QUEUE comes before the action", word));
 }
 
 /// QUEUE, what to do, and with which tasks.
@@ -76,6 +81,7 @@ void take_operands(std::vector<std::string> words, failed_options& out) {
         throw usage_error("QUEUE is missing");
     check_queue(words.front());
     out.queue = words.front();
+    out.shows_summary = words.size() == 1 && !out.json;
     if (words.size() > 1) {
         out.what = parse_action(words[1]);
         out.ids.assign(words.begin() + 2, words.end());

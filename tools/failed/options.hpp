@@ -23,6 +23,7 @@ struct failed_options {
     selection which;
     retry_delays retries;         // the workers'; they name the retry queues
     std::size_t count_max = 1000; // of tasks that `ls` lists; 0: no limit
+    bool shows_summary = false;   // of the errors; no action was named
     bool json = false;
     bool body_only = false;    // `show`
     bool is_confirmed = false; // --yes

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cli/exit_code.hpp>
+#include <failed/error_summary.hpp>
 #include <failed/failed_task.hpp>
 #include <failed/options.hpp>
 
@@ -16,6 +17,7 @@ namespace taskwire::tools::failed {
 /// What a run has found and done.
 struct inspection_result {
     std::deque<failed_task> listed = {};
+    error_summary errors = {};
     std::string shown = {};                // the output of `show` and `ls --json --body`
     std::uint64_t checked = 0;             // tasks that were compared with the conditions and names
     std::uint64_t matched = 0;             // tasks that fit the conditions and a name, if any

@@ -21,7 +21,8 @@ namespace {
 
 /// Called when the tasks are back in their queue: the reader of a pipe may take its time.
 /// Returns false if it has gone.
-bool print(const inspection_result& result, const failed_options& options) {
+bool print(const inspection_result& result, const failed_options& options, reporter& say,
+           bool is_old_name) {
     const auto write = [](const std::string& text) {
         if (!write_all(STDOUT_FILENO, text) && errno != EPIPE)
             throw std::system_error(errno, std::generic_category(), "stdout");
@@ -32,8 +33,16 @@ bool print(const inspection_result& result, const failed_options& options) {
         return write(result.shown);
     if (!options.json) {
         const terminal screen = examine_terminal(STDOUT_FILENO, options.shared.color);
-        return result.listed.empty() ||
-               render_table(result.listed, screen.is_tty ? screen.width : 0, write);
+        const std::size_t width_max = screen.is_tty ? screen.width : 0;
+        if (options.shows_summary && !result.listed.empty()) {
+            const std::string summary = result.errors.render(width_max) + "\n";
+            // Scripts that call taskwire-worker expect only the list on stdout.
+            if (!is_old_name && !write(summary))
+                return false;
+            if (is_old_name && say.verbosity() >= 0)
+                say.line().print(summary);
+        }
+        return result.listed.empty() || render_table(result.listed, width_max, write);
     }
     for (const failed_task& each : result.listed)
         if (!write(render_line(to_json(each))))
@@ -43,7 +52,7 @@ bool print(const inspection_result& result, const failed_options& options) {
 
 void explain(const inspection_result& result, const failed_options& options, reporter& say) {
     for (const std::string& each : result.missing)
-        say.error(fmt::format("no task in '{}' has the id {}", options.failed_queue, each));
+        say.error(fmt::format("no task in '{}' has the id '{}'", options.failed_queue, each));
     for (const std::string& each : result.ambiguous) {
         say.error(fmt::format("several tasks have ids that start or end with {}", each),
                   "give more of the id; ls --json shows full ids");
@@ -73,7 +82,7 @@ int run(const invocation& call) {
     const connect_options to = resolve(options.shared, call.tool);
     console out(call.tool, options.shared, to);
     const inspection_result result = inspection(out.io, options, to, out.says).run();
-    if (!print(result, options))
+    if (!print(result, options, out.says, std::string_view(call.tool) != "taskwire"))
         return exit_by_signal(SIGPIPE);
     explain(result, options, out.says);
     if (options.what != action::show && !result.problem.has_value())

@@ -30,6 +30,11 @@ void metrics::on_event(const scheduling::task_event& what) {
     of.run_times.add(what.end.wall_time);
 }
 
+std::uint64_t metrics::count_of(std::size_t queue, scheduling::task_outcome outcome) const {
+    const auto found = queues_[queue].by_outcome.find(outcome);
+    return found != queues_[queue].by_outcome.end() ? found->second : 0;
+}
+
 void metrics::histogram::add(std::chrono::milliseconds time) {
     const auto* const bound = std::ranges::lower_bound(bounds_ms, time.count());
     ++counts[static_cast<std::size_t>(bound - bounds_ms.begin())];
@@ -62,13 +67,10 @@ std::string metrics::render(const gauges& now) const {
     };
 
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
-    for (const tally& each : queues_) {
-        for (const scheduling::task_outcome outcome : scheduling::all_outcomes) {
-            const auto found = each.by_outcome.find(outcome);
-            add(fmt::format("{{{},outcome=\"{}\"}}", each.label, name_of(outcome)),
-                found != each.by_outcome.end() ? found->second : 0);
-        }
-    }
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        for (const scheduling::task_outcome outcome : scheduling::all_outcomes)
+            add(fmt::format("{{{},outcome=\"{}\"}}", queues_[queue].label, name_of(outcome)),
+                count_of(queue, outcome));
     begin("task_duration_seconds", "histogram", "Time that a command has run for a task.");
     for (const tally& each : queues_)
         text += each.run_times.render(name, each.label);

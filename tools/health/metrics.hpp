@@ -31,6 +31,7 @@ class metrics {
     void on_event(const scheduling::task_event& what);
     void on_reconnected() { ++reconnect_count_; }
 
+    std::uint64_t count_of(std::size_t queue, scheduling::task_outcome outcome) const;
     std::string render(const gauges& now) const;
 
   private:

@@ -58,7 +58,7 @@ int save_all(const invocation& /*call*/) {
     std::string defaults = fmt::format("# Defaults\n\n{}\n", origin);
     for (const command_table& table : whole.subcommands) {
         save("share/man/man1/" + page_name(table) + ".1", man_page(table, whole.subcommands));
-        save(table.name + "/help.txt", render_help(table));
+        save("help/" + table.name + ".txt", render_help(table));
         defaults += defaults_of(table);
     }
     save("docs/defaults.md", defaults);

@@ -71,7 +71,7 @@ option_group message_options(producer_options& out, raw_options& raw) {
           "Publish to an exchange instead of QUEUE", "'' is the default exchange."},
          {"-r,--routing-key", takes::text_or_empty("KEY", out.routing_key),
           "Routing key for --exchange", "The default is the empty key, ''."},
-         {"-H,--header", takes::texts("K=V", raw.headers),
+         {"-H,--header", takes::texts("NAME=VALUE", raw.headers),
           "Add a header; repeat the option to add more"},
          {"--type", takes::text("TEXT", task.type), "Set `type`, the kind of task"},
          {"--content-type", takes::text("TEXT", task.content_type),

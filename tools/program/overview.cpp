@@ -20,7 +20,8 @@ std::string render_overview() {
     for (const subcommand& each : subcommands())
         rows.push_back({each.name, each.table().help.summary});
     return fmt::format("taskwire: {}\n\nUsage: taskwire {}\n{}\nRun 'taskwire SUBCOMMAND -h' for a "
-                       "summary, or --help for all options.\n",
+                       "summary, or --help for all options.\n"
+                       "'taskwire --version' prints the version.\n",
                        help.summary, help.usage.front(), render_rows("Subcommands", rows));
 }
 
@@ -41,11 +42,11 @@ std::string render_overview() {
 
 std::string answer(const std::vector<std::string>& arguments) {
     const std::string first = arguments.empty() ? "help" : arguments.front();
-    if (first == "--version")
+    if (first == "--version" || first == "-V" || first == "version")
         return version_text();
     if (first != "help" && first != "-h" && first != "--help")
         refuse_subcommand(first);
-    if (arguments.size() < 2)
+    if (arguments.size() < 2 || arguments[1] == "help")
         return render_overview();
     const subcommand* const topic = find_subcommand(arguments[1]);
     if (topic == nullptr)

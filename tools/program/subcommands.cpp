@@ -1,5 +1,6 @@
 #include <program/subcommands.hpp>
 
+#include <admin/commands.hpp>
 #include <bench/options.hpp>
 #include <bench/run.hpp>
 #include <check/run.hpp>
@@ -21,6 +22,13 @@ std::span<const subcommand> subcommands() {
     static constexpr std::array all{
         subcommand{"producer", producer::run, producer::manual_table, "taskwire-producer"},
         subcommand{"worker", worker::run, worker::manual_table, "taskwire-worker"},
+        subcommand{"status", admin::run_status, admin::status_table},
+        subcommand{"top", admin::run_top, admin::top_table},
+        subcommand{"peek", admin::run_peek, admin::peek_table},
+        subcommand{"move", admin::run_move, admin::move_table},
+        subcommand{"purge", admin::run_purge, admin::purge_table},
+        subcommand{"pause", admin::run_pause, admin::pause_table},
+        subcommand{"resume", admin::run_resume, admin::resume_table},
         subcommand{"failed", failed::run, failed::manual_table, nullptr, true},
         subcommand{"topology", topology::run, topology::manual_table, nullptr, true},
         subcommand{"check", checking::run, checking::manual_table, nullptr, true},

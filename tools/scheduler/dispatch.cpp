@@ -46,6 +46,8 @@ bool scheduler::may_start(const task& first, bool has_planned) {
     const queue_state& of = queues_[queue];
     if (is_surplus(first) || of.failures.run_limit(slots_.busy_count(queue), now_) == 0)
         return false;
+    if (!first.is_counted && !actions_.is_due(of.check_over_at, now_))
+        return false;
     const bool may_grow = may_share_run(first) && !drain_.is_on &&
                           of.waiting.size() < std::min(batch_size(queue), task_limit());
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||
@@ -126,7 +128,7 @@ std::vector<delivery_number> scheduler::batch_behind(const task& first) const {
 }
 
 std::uint64_t scheduler::batch_size(std::size_t queue) const {
-    return expects_suspects_ || is_paused(queue) ? 1 : options_.batch_size;
+    return expects_suspects_ || is_breaker_open(queue) ? 1 : options_.batch_size;
 }
 
 /// Tasks of a queue without a consumer have done their waiting in the broker.
@@ -161,29 +163,31 @@ task* scheduler::find_suspect() {
         task& each = tasks_.at(number);
         if (each.slot() && each.is_held_by_broker())
             return &each;
-        if (waiting == nullptr && each.is<state::waiting>())
+        if (waiting == nullptr && each.is<state::waiting>() && !is_paused(each.queue()))
             waiting = &each;
     }
     return waiting;
 }
 
-/// True if the drain does not let this waiting task start. The tasks of a failed batch have been
-/// counted, so they still run when only --max-tasks ends the worker.
+/// True if a pause or the drain does not let this waiting task start. The tasks of a failed batch
+/// have been counted, so they still run in a pause, and when only --max-tasks ends the worker.
 bool scheduler::is_surplus(const task& which) const {
+    if (is_paused(which.queue()) && !which.is_counted)
+        return true;
     if (!drain_.is_on)
         return false;
-    const bool is_paused_here = is_paused(which.queue());
+    const bool is_halted_here = is_breaker_open(which.queue());
     if (!which.is_counted)
-        return drain_.returns_held_tasks || is_paused_here;
-    const bool may_stay = !is_paused_here && (!drain_.returns_held_tasks || is_count_reached());
+        return drain_.returns_held_tasks || is_halted_here;
+    const bool may_stay = !is_halted_here && (!drain_.returns_held_tasks || is_count_reached());
     return drain_.stopped_at || drain_.is_aborted || (!may_stay && which.is_held_by_broker());
 }
 
-/// Hands back the tasks that a drain leaves over, or that a suspect could take down.
+/// Hands back the tasks that a drain or a pause leaves over, or that a suspect could take down.
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
     const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_);
-    if ((!drain_.is_on && !clears_way) || awaits_quiet())
+    if ((!drain_.is_on && !clears_way && !is_any_paused()) || awaits_quiet())
         return;
     const auto must_go = [&](const task& each) {
         const bool is_leftover = drain_.is_on && each.is<state::delayed>();

@@ -37,7 +37,7 @@ int end_status::value(const scheduler& tasks) const {
         return *error_;
     if (has_goal_ && is_signalled_ && !is_end_reached_ && !tasks.is_count_reached())
         return status_try_later;
-    return has_failed_ || tasks.is_any_paused() ? EXIT_FAILURE : EXIT_SUCCESS;
+    return has_failed_ || tasks.is_any_breaker_open() ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 } // namespace taskwire::tools::scheduling

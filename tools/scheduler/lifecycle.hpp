@@ -113,6 +113,8 @@ class lifecycle {
     /// True if the owner should close. While awaits_reader(), stdout must be read first.
     bool is_over() const { return tasks_.is_finished() || is_broker_silent_; }
     bool awaits_reader() const { return !tasks_.is_aborted(); }
+    /// False if long-lived children get no more time to exit.
+    bool awaits_children() const { return !tasks_.is_aborted() && !is_drain_over_; }
     /// True if it should close without asking the broker anything else.
     bool is_hurried() const { return tasks_.is_aborted() || is_broker_silent_; }
     int exit_status() const { return status_.value(tasks_); }
@@ -141,6 +143,7 @@ class lifecycle {
     bool is_stopped_ = false;
     bool is_settling_ = false; // stopped, and the last task is over
     bool is_broker_silent_ = false;
+    bool is_drain_over_ = false;
     time_point time_over_at_;
     time_point flush_at_;
     time_point drain_over_at_ = never;

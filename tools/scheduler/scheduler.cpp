@@ -11,6 +11,7 @@ namespace {
 constexpr std::chrono::minutes finished_time_max{5};
 /// A broker that takes longer to cancel a consumer must not hold up a stop.
 constexpr std::chrono::seconds quiet_time_max{2};
+constexpr std::chrono::seconds pause_check_time_max{1};
 constexpr std::chrono::milliseconds gathering_time_max{1};
 
 } // namespace
@@ -98,13 +99,13 @@ void scheduler::measure_room() {
         room_.queues[queue] = {
             .running = running,
             .held = of.waiting.size() + of.delayed_count,
-            .run_limit = of.failures.run_limit(running, now_),
+            .run_limit = of.is_paused ? 0 : of.failures.run_limit(running, now_),
             .batch_size = batch_size(queue),
             .batch_due_at = of.waiting.empty() ? never : batch_due_at(tasks_.at(of.waiting[0])),
             .needs_turn = needs_turn(queue),
             // A copy that is on its way to the queue could cross the cancel.
-            .is_halted =
-                drain_.is_on || of.failures.is_open() || (has_suspect && !is_handing_back())};
+            .is_halted = drain_.is_on || of.is_paused || of.failures.is_open() ||
+                         (has_suspect && !is_handing_back())};
         if (of.failures.next_at() > now_)
             actions_.wake_at(of.failures.next_at());
     }
@@ -115,6 +116,7 @@ void scheduler::measure_room() {
 void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_point now) {
     now_ = now;
     queues_[queue].access = choose_access(options_, traits);
+    queues_[queue].is_quorum = traits.is_quorum;
     consumers_.set_access(queue, queues_[queue].access);
     poller_.set_access(queue, queues_[queue].access, now);
     update();
@@ -126,6 +128,17 @@ void scheduler::close_queue(std::size_t queue, time_point now) {
     consumers_.set_access(queue, {});
     poller_.set_access(queue, {}, now);
     update();
+}
+
+void scheduler::set_paused(std::size_t queue, bool is_paused, time_point now) {
+    now_ = now;
+    queues_[queue].is_paused = is_paused;
+    queues_[queue].check_over_at = {};
+    update();
+}
+
+void scheduler::await_pause_check(std::size_t queue, time_point now) {
+    queues_[queue].check_over_at = now + pause_check_time_max;
 }
 
 void scheduler::lend_channel(bool is_lent, time_point now) {
@@ -264,7 +277,8 @@ bool scheduler::is_finished() const {
 
 bool scheduler::expects_tasks() const {
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-        if (is_connected_ && poller_.expects_tasks(queue) && !is_paused(queue))
+        if (is_paused(queue) ||
+            (is_connected_ && poller_.expects_tasks(queue) && !is_breaker_open(queue)))
             return true;
     return rate_.count_soon(now_) == 0;
 }
@@ -286,6 +300,10 @@ bool scheduler::is_stuck() const {
 }
 
 bool scheduler::is_any_paused() const {
+    return std::ranges::any_of(queues_, &queue_state::is_paused);
+}
+
+bool scheduler::is_any_breaker_open() const {
     return std::ranges::any_of(queues_,
                                [](const queue_state& each) { return each.failures.is_open(); });
 }

@@ -54,6 +54,11 @@ class scheduler {
     void open_queue(std::size_t queue, const queue_traits& traits, time_point now);
     /// Takes no more tasks from it. Those that the worker holds go on.
     void close_queue(std::size_t queue, time_point now);
+    /// No task of a paused queue starts, and those that wait here go back. Unlike close_queue(),
+    /// this keeps a consumer whose cancel would delete the queue.
+    void set_paused(std::size_t queue, bool is_paused, time_point now);
+    /// The queue may have been paused, so no task starts until set_paused(), or for a second.
+    void await_pause_check(std::size_t queue, time_point now);
     /// Cancels the first consumer, so that its channel can be used otherwise; or undoes that.
     void lend_channel(bool is_lent, time_point now);
     /// From now on no task waits for its batch to fill.
@@ -116,8 +121,11 @@ class scheduler {
     /// True if nothing runs and nothing else can start, because the tasks here wait for a confirm
     /// or for another try at starting. That is normal for a moment.
     bool is_stuck() const;
-    bool is_paused(std::size_t queue) const { return queues_[queue].failures.is_open(); }
+    bool is_paused(std::size_t queue) const { return queues_[queue].is_paused; }
     bool is_any_paused() const;
+    bool is_quorum(std::size_t queue) const { return queues_[queue].is_quorum; }
+    bool is_breaker_open(std::size_t queue) const { return queues_[queue].failures.is_open(); }
+    bool is_any_breaker_open() const;
     bool is_count_reached() const { return task_limit() == 0; }
     bool awaits_confirm(std::uint64_t number) const { return outbox_.awaits(number); }
     bool awaits_any_confirm() const { return outbox_.awaits_any(); }
@@ -130,6 +138,8 @@ class scheduler {
     /// When the oldest run has started; `never` if nothing runs.
     time_point oldest_start() const;
     std::vector<std::string> running_ids() const;
+    /// By delivery.
+    const std::map<delivery_number, task>& held_tasks() const { return tasks_; }
 
   private:
     /// What the outbox gets after a stop. A service manager may kill the worker after ten seconds.
@@ -140,6 +150,9 @@ class scheduler {
         queue_access access = {};
         std::deque<delivery_number> waiting = {};
         std::size_t delayed_count = 0; // including those that are being postponed
+        bool is_quorum = false;
+        bool is_paused = false;
+        time_point check_over_at = {}; // see await_pause_check()
     };
     struct drain_state {
         bool is_on = false;

@@ -38,7 +38,7 @@ audit::audit(asio::io_context& io, const topology_options& options, const connec
     : io_(io),
       options_(options),
       say_(say),
-      context_(make_advice_context(say.tool(), to, options.queue)),
+      context_(make_advice_context(say.tool(), to, options.queues.front().work)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
       carrier_(strand_, to) {
     how_.connect = to;
@@ -71,14 +71,15 @@ asio::awaitable<void> audit::work() {
 asio::awaitable<void> audit::inspect() {
     client_ = co_await client::open(strand_, how_);
     if (options_.what == action::prune) {
-        co_await prune();
+        for (const work_queue_names& each : options_.queues)
+            co_await prune(each.work);
         co_return;
     }
     const std::vector<planned_queue> planned = co_await plan();
     switch (options_.what) {
     case action::print_commands:
-        text_ = render_commands(planned, {context_.vhost, context_.user, options_.queue,
-                                          options_.failed_queue, bindings_of(options_.shared)});
+        text_ = render_commands(planned, {context_.vhost, context_.user, options_.queues,
+                                          bindings_of(options_.shared)});
         break;
     case action::print_definitions:
         text_ = render_definitions(planned, context_.vhost, bindings_of(options_.shared));
@@ -93,12 +94,16 @@ asio::awaitable<void> audit::inspect() {
 asio::awaitable<std::vector<planned_queue>> audit::plan() {
     const table server = co_await client_.server_properties();
     std::vector<planned_queue> result;
-    result.push_back(plan_work_queue(options_.queue, options_.shared.type, options_.failed_queue));
-    result.push_back(plan_failed_queue(options_.failed_queue, version_of(server)));
-    for (const retry_priority priority : priorities_of(options_)) {
-        std::vector<planned_queue> rungs = plan_retry_queues(
-            options_.queue, with_delay_queue_times(options_.retries.times), priority);
-        std::move(rungs.begin(), rungs.end(), std::back_inserter(result));
+    const auto times = with_delay_queue_times(options_.retries.times);
+    const auto add = [&result](planned_queue next) {
+        if (std::ranges::count(result, next.name(), &planned_queue::name) == 0)
+            result.push_back(std::move(next));
+    };
+    for (const auto& [work, failed] : options_.queues) {
+        add(plan_work_queue(work, options_.shared.type, failed));
+        add(plan_failed_queue(failed, version_of(server)));
+        for (const retry_priority priority : priorities_of(options_))
+            std::ranges::for_each(plan_retry_queues(work, times, priority), add);
     }
     co_return result;
 }
@@ -134,8 +139,8 @@ asio::awaitable<void> audit::show_bindings(std::size_t width) {
         const bool is_there = co_await exchange_may_exist(client_, each.exchange);
         if (!is_there)
             status_ = to_int(exit_code::failed_tasks);
-        text_ += fmt::format("{:<{}}  from exchange '{}' with key '{}': {}\n", options_.queue,
-                             width, each.exchange, each.key,
+        text_ += fmt::format("{:<{}}  from exchange '{}' with key '{}': {}\n",
+                             options_.queues.front().work, width, each.exchange, each.key,
                              is_there ? "bound when a worker starts" : "the exchange is missing");
     }
     if (!bindings.empty())
@@ -152,24 +157,24 @@ asio::awaitable<bool> audit::is_as_before(planned_queue which) {
     co_return is_same;
 }
 
-asio::awaitable<void> audit::prune() {
-    const std::vector<rung> unused = co_await find_unused();
+asio::awaitable<void> audit::prune(std::string queue) {
+    const std::vector<rung> unused = co_await find_unused(queue);
     for (const rung& each : unused)
         say_.info(fmt::format("'{}' is not in use; tasks in it: {}", each.name, each.tasks));
     if (unused.empty()) {
-        say_.info(fmt::format("'{}' has no unused retry queues", options_.queue));
+        say_.info(fmt::format("'{}' has no unused retry queues", queue));
         co_return;
     }
     if (!options_.is_confirmed) {
         say_.info("nothing was deleted; stop all producers and workers, then add --yes");
         co_return;
     }
-    std::string obstacle = co_await find_obstacle(unused);
+    std::string obstacle = co_await find_obstacle(queue, unused);
     if (obstacle.empty()) {
         say_.info(fmt::format("checking again in {}", spell_duration(options_.settle_time)));
         asio::steady_timer pause(strand_, options_.settle_time);
         co_await pause.async_wait(asio::use_awaitable);
-        obstacle = co_await find_obstacle(unused);
+        obstacle = co_await find_obstacle(queue, unused);
     }
     if (!obstacle.empty()) {
         fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
@@ -182,12 +187,12 @@ asio::awaitable<void> audit::prune() {
 }
 
 /// No method lists queues, so this asks for each time that may have been used.
-asio::awaitable<std::vector<audit::rung>> audit::find_unused() {
+asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) {
     std::vector<rung> result;
     std::vector<std::string> names;
     for (const auto time : unused_times(options_.retries.times, options_.former_delays))
         for (const retry_priority priority : priorities_of(options_))
-            names.push_back(retry_queue_name(options_.queue, time, priority));
+            names.push_back(retry_queue_name(queue, time, priority));
     for (std::string& name : names) {
         const queue_answer answer = co_await survey(carrier_, name);
         if (const auto* counts = std::get_if<queue_counts>(&answer))
@@ -201,22 +206,20 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused() {
 /// Returns why a task may be lost with the rungs; "" if none can be. No broker deletes a quorum
 /// queue only if it is empty, and none counts the tasks whose time is over but which QUEUE has not
 /// taken. They would be in QUEUE by now if it is there, and has room.
-asio::awaitable<std::string> audit::find_obstacle(std::vector<rung> unused) {
-    const queue_answer work = co_await survey(carrier_, options_.queue);
+asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector<rung> unused) {
+    const queue_answer work = co_await survey(carrier_, queue);
     if (std::holds_alternative<no_such_queue>(work))
         co_return fmt::format("queue '{}' does not exist, and tasks may be waiting to return to it",
-                              options_.queue);
+                              queue);
     if (const auto* none = std::get_if<no_count>(&work))
         co_return none->why;
     const auto counts = std::get<queue_counts>(work);
     if (counts.consumers > 0)
-        co_return fmt::format("'{}' has consumers", options_.queue);
-    if (counts.ready > 0) {
-        co_return fmt::format("'{}' holds tasks and may be full; process them first",
-                              options_.queue);
-    }
+        co_return fmt::format("'{}' has consumers", queue);
+    if (counts.ready > 0)
+        co_return fmt::format("'{}' holds tasks and may be full; process them first", queue);
     if (!counts.is_proven)
-        co_return doubt(options_.queue);
+        co_return doubt(queue);
     for (const rung& each : unused) {
         std::string obstacle = co_await find_tasks(each.name);
         if (!obstacle.empty())

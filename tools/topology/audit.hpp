@@ -40,9 +40,9 @@ class audit {
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
     asio::awaitable<void> show_bindings(std::size_t width);
     asio::awaitable<bool> is_as_before(planned_queue which);
-    asio::awaitable<void> prune();
-    asio::awaitable<std::vector<rung>> find_unused();
-    asio::awaitable<std::string> find_obstacle(std::vector<rung> unused);
+    asio::awaitable<void> prune(std::string queue);
+    asio::awaitable<std::vector<rung>> find_unused(std::string queue);
+    asio::awaitable<std::string> find_obstacle(std::string queue, std::vector<rung> unused);
     asio::awaitable<std::string> find_tasks(std::string name);
     void fail(const advice& what);
 

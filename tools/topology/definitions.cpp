@@ -33,21 +33,28 @@ std::string render_definitions(const std::vector<planned_queue>& queues, const s
 }
 
 /// rabbitmqctl may run as another user, in another folder, and not every version reads stdin. A
-/// worker itself declares leases. It asks how many tasks a rung holds: by basic.get if it seems to
-/// be empty, and from RabbitMQ 4.3 on only who has a right on a queue may ask at all
-/// (check_any_resource_access_permitted in rabbit_channel.erl).
+/// worker itself declares leases and the queue of the roll call. It asks how many tasks a rung
+/// holds: by basic.get if it seems to be empty, and from RabbitMQ 4.3 on only who has a right on a
+/// queue may ask at all (check_any_resource_access_permitted in rabbit_channel.erl).
 std::string render_commands(const std::vector<planned_queue>& queues, const tenant& whose) {
-    const std::string queue = quoted_for_pattern(whose.queue);
-    const std::string leases = fmt::format(R"(^{}\.lease\..+$)", queue);
-    std::string readable = fmt::format(R"(^({0}|{1}|{0}\.(retry|lease)\..+)$)", queue,
-                                       quoted_for_pattern(whose.failed_queue));
+    std::vector<std::string> configured;
+    std::vector<std::string> read;
+    for (const auto& [work, failed] : whose.queues) {
+        const std::string queue = quoted_for_pattern(work);
+        configured.push_back(fmt::format(R"(^{}\.(lease\..+|roll-call|paused)$)", queue));
+        read.push_back(fmt::format(R"(^({0}|{1}|{0}\.((retry|lease)\..+|roll-call))$)", queue,
+                                   quoted_for_pattern(failed)));
+    }
+    const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));
+    std::string readable = fmt::format("{}", fmt::join(read, "|"));
     std::string writable = R"(^amq\.default$)";
     if (!whose.bindings.empty())
-        writable += fmt::format("|^{}$", queue);
+        writable += fmt::format("|^{}$", quoted_for_pattern(whose.queues.front().work));
     for (const binding& each : whose.bindings)
         readable += fmt::format("|^{}$", quoted_for_pattern(each.exchange));
-    std::string rights = fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
-                                     shell_operands({whose.user, leases, writable, readable}));
+    std::string rights =
+        fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
+                    shell_operands({whose.user, configurable, writable, readable}));
     std::replace(rights.begin(), rights.end(), '\n', ' '); // it stays a comment
     return fmt::format(R"(# Queues that exist stay as they are.
 file=$(mktemp) && chmod 644 "$file"
@@ -56,7 +63,7 @@ cat >"$file" <<'END'
 rabbitmqctl import_definitions "$file"
 rm "$file"
 
-# What the user of producers and workers needs. It would replace his other rights in this vhost:
+# The permissions that taskwire needs. They would replace the user's others in this vhost:
 # {}
 )",
                        render_definitions(queues, whose.vhost, whose.bindings), rights);

@@ -2,6 +2,7 @@
 
 #include <cli/shared_options.hpp>
 #include <task_format/queue_plan.hpp>
+#include <topology/options.hpp>
 
 #include <string>
 #include <vector>
@@ -12,9 +13,8 @@ namespace taskwire::tools::topology {
 struct tenant {
     std::string vhost;
     std::string user;
-    std::string queue;
-    std::string failed_queue;
-    std::vector<binding> bindings = {}; // of `queue`
+    std::vector<work_queue_names> queues;
+    std::vector<binding> bindings = {}; // of the first
 };
 
 /// Definitions for `rabbitmqctl import_definitions`, as JSON. Queues that exist stay as they are.

@@ -4,8 +4,8 @@ namespace taskwire::tools::topology {
 
 command_help help_text() {
     return {
-        .summary = "check or create a queue and its retry and failed queues",
-        .usage = {"QUEUE [OPTIONS]"},
+        .summary = "check or print the setup of work, retry and failed queues",
+        .usage = {"QUEUE... [OPTIONS]"},
         .examples = {{"taskwire topology mails", "list and check the queues"},
                      {"taskwire topology mails --print ctl | sh", "create them with rabbitmqctl"},
                      {"taskwire topology mails --prune", "find unused retry queues"},

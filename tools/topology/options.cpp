@@ -5,8 +5,6 @@
 #include <topology/help_text.hpp>
 #include <units/duration.hpp>
 
-#include <fmt/format.h>
-
 #include <utility>
 
 namespace taskwire::tools::topology {
@@ -20,13 +18,13 @@ std::string parse_former(const std::string& text, std::vector<std::chrono::milli
     return fault;
 }
 
-option_group queue_options(topology_options& out) {
+option_group queue_options(topology_options& out, std::string& failed_queue) {
     return {"Settings of the workers",
             {{"--retry",
               takes::parsed("TIMES", out.retries, parse_retry_delays,
                             spell_retry_delays(out.retries), {"none"}),
               "Retry delays that your workers use"},
-             {"--failed-queue", takes::text("NAME", out.failed_queue),
+             {"--failed-queue", takes::text("NAME", failed_queue),
               "Name of the failed queue (default: QUEUE.failed)"},
              {"--priorities", takes::nothing(out.has_priorities),
               "Include the retry queues for priorities above 4",
@@ -53,10 +51,10 @@ option_group action_options(topology_options& out, bool& prunes) {
           "minutes. Until then the task is not counted in any queue."}}};
 }
 
-command_table table_of(topology_options& out, bool& prunes) {
+command_table table_of(topology_options& out, bool& prunes, std::string& failed_queue) {
     command_table table{.name = "topology",
                         .help = help_text(),
-                        .groups = {queue_options(out), action_options(out, prunes)},
+                        .groups = {queue_options(out, failed_queue), action_options(out, prunes)},
                         .section = "worker",
                         .operands = "a QUEUE"};
     add_shared_options(table, out.shared, {.has_bind = true});
@@ -69,24 +67,25 @@ std::optional<std::string> parse_topology_options(const std::vector<std::string>
                                                   topology_options& out) {
     topology_options options;
     bool prunes = false;
-    const command_line line =
-        parse_command_line(table_of(options, prunes), arguments, options.shared.warnings);
+    std::string failed_queue;
+    const command_line line = parse_command_line(table_of(options, prunes, failed_queue), arguments,
+                                                 options.shared.warnings);
     if (line.answer)
         return line.answer;
     const std::vector<std::string>& words = line.operands;
     if (words.empty())
         throw usage_error("QUEUE is missing");
-    check_queue(words.front());
-    if (words.size() > 1)
-        throw usage_error(
-            fmt::format("unexpected argument '{}'; topology takes one QUEUE", words[1]));
+    for (const std::string& each : words) {
+        check_queue(each);
+        options.queues.push_back(
+            {each, failed_queue.empty() ? failed_queue_of(each) : failed_queue});
+    }
+    if (words.size() > 1 && !options.shared.bind.empty())
+        throw usage_error("--bind needs a single QUEUE");
     if (prunes && options.what != action::compare)
         throw usage_error("give either --print or --prune");
     check(options.shared);
-    options.queue = words.front();
     options.what = prunes ? action::prune : options.what;
-    if (options.failed_queue.empty())
-        options.failed_queue = failed_queue_of(options.queue);
     out = std::move(options);
     return std::nullopt;
 }
@@ -94,7 +93,8 @@ std::optional<std::string> parse_topology_options(const std::vector<std::string>
 command_table manual_table() {
     static topology_options options;
     static bool prunes = false;
-    return table_of(options, prunes);
+    static std::string failed_queue;
+    return table_of(options, prunes, failed_queue);
 }
 
 } // namespace taskwire::tools::topology

@@ -10,13 +10,17 @@
 
 namespace taskwire::tools::topology {
 
+struct work_queue_names {
+    std::string work;
+    std::string failed;
+};
+
 enum class action { compare, print_commands, print_definitions, prune };
 
 /// The command line of `taskwire-worker topology`.
 struct topology_options {
     shared_options shared;
-    std::string queue;
-    std::string failed_queue;
+    std::vector<work_queue_names> queues;
     retry_delays retries;
     bool has_priorities = false; // some tasks have a high one
     action what = action::compare;

@@ -34,7 +34,8 @@ option_group child_options(worker_options& out) {
               "Replace a child after N tasks"},
              {"--child-max-memory", takes::parsed("SIZE", out.child_size_max, parse_child_size),
               "Replace a child that uses more than SIZE after a task",
-              "This is the resident memory of the child and its own child processes."}}};
+              "This is the resident memory of the child and its own child processes. Memory that "
+              "they share counts once."}}};
 }
 
 void check_child_options(const command_line& line, const worker_options& options) {

@@ -1,14 +1,12 @@
 #include <worker/copy_publisher.hpp>
 
 #include <broker/queues.hpp>
+#include <io/host_name.hpp>
 #include <task_format/queue_plan.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <fmt/format.h>
 
-#include <unistd.h>
-
-#include <array>
 #include <optional>
 #include <utility>
 
@@ -17,11 +15,6 @@ namespace taskwire::tools::worker {
 using scheduling::publish_result;
 
 namespace {
-
-std::string host_name() {
-    std::array<char, 256> name{};
-    return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "localhost";
-}
 
 std::chrono::milliseconds since_1970() {
     return std::chrono::ceil<std::chrono::milliseconds>(
@@ -251,7 +244,6 @@ asio::awaitable<void> copy_publisher::check_permission() {
     } catch (const error& fault) {
         say_.detail(fmt::format("cannot check the permission to publish: {}", fault.what()));
     }
-    co_await by_.rest(); // it may be long until it is needed
 }
 
 void copy_publisher::tell(const target& where, const std::string& problem) {

@@ -8,6 +8,7 @@
 #include <asio/co_spawn.hpp>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -148,16 +149,16 @@ void driver::kill() {
     std::visit([](auto& each) { each.kill(); }, runner_);
 }
 
-asio::awaitable<void> driver::close_runner() {
+asio::awaitable<void> driver::close_runner(std::function<bool()> is_hurried) {
     const auto changed = std::make_shared<wake_up>(strand_);
     bool is_closed = false;
     const std::function<void()> on_closed = [&is_closed, changed] {
         is_closed = true;
         changed->now();
     };
-    const auto close = [&](auto& each) { each.close(scheduler_.is_aborted(), on_closed); };
+    const auto close = [&](auto& each) { each.close(is_hurried(), on_closed); };
     while (!is_closed && if_long_lived(runner_, close) && !is_closed) {
-        waiters_.push_back(changed); // a second signal aborts the scheduler
+        waiters_.push_back(changed); // for a second signal, or the end of --drain-timeout
         co_await changed->wait();
     }
 }
@@ -186,6 +187,22 @@ std::vector<const queue_consumer*> driver::consumers(std::size_t queue) const {
 std::size_t driver::consumer_count(std::size_t queue) const {
     return static_cast<std::size_t>(
         std::ranges::count_if(consumers(queue), &queue_consumer::is_open));
+}
+
+std::size_t driver::lingering_consumer_count(std::size_t queue) const {
+    std::set<std::size_t> cancelled;
+    std::size_t fetched_count = 0;
+    for (const auto& [number, each] : scheduler_.held_tasks()) {
+        if (!each.claim || each.queue() != queue || !scheduler_.is_quorum(queue))
+            continue;
+        const std::optional<std::size_t> from = each.claim->from.consumer;
+        if (!from)
+            ++fetched_count;
+        else if (const auto found = consumers_.find(*from);
+                 found == consumers_.end() || !found->second.is_open())
+            cancelled.insert(*from);
+    }
+    return cancelled.size() + fetched_count;
 }
 
 asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()> use) {
@@ -223,6 +240,7 @@ asio::awaitable<void> driver::await_change(std::function<bool()> condition,
 void driver::on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next) {
     work_queue& queue = queues_[from.queue];
     ++queue.delivery_count;
+    report_.on_delivery(from.queue);
     auto message = std::make_shared<const delivery>(std::move(next));
     const bool needs_id = traits_.identifies_tasks && !message_id_of(message->properties());
     scheduling::task_facts facts =

@@ -31,6 +31,8 @@ class driver {
     struct handlers {
         /// The scheduler is idle, and its state may have changed.
         std::function<void()> on_idle;
+        /// Before the scheduler gets it.
+        std::function<void(std::size_t)> on_delivery;
         /// The broker has taken tasks back; `task_id` is "" if none was running.
         std::function<void(std::size_t, const error&, const std::string& task_id)> on_taken_back;
         /// A consumer keeps trying meanwhile, and reports each try.
@@ -74,8 +76,11 @@ class driver {
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;
     /// Those that the broker has registered.
     std::size_t consumer_count(std::size_t queue) const;
+    /// Those that the broker counts besides. A quorum queue counts a cancelled consumer, and each
+    /// basic.get, until their tasks are settled.
+    std::size_t lingering_consumer_count(std::size_t queue) const;
     /// Awaits the end of what the runner keeps between runs. No run may be left.
-    asio::awaitable<void> close_runner();
+    asio::awaitable<void> close_runner(std::function<bool()> is_hurried);
     /// Closes the channels, after all acknowledgements.
     asio::awaitable<void> close();
     /// Awaits the deletion of all leases, for 5 s at most.

@@ -54,8 +54,8 @@ event_line describe_failure(const scheduling::task_event& what, const event_cont
 
 event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
     const std::string problem =
-        fmt::format("task {} has run for {}; the broker takes it back after {}", what.task_id,
-                    format_duration(what.time), format_duration(where.ack_deadline));
+        fmt::format("task {} has run for {}; the broker takes it back {} after its delivery",
+                    what.task_id, format_duration(what.time), format_duration(where.ack_deadline));
     return {event_level::warning,
             problem + (what.kind == kind::leased
                            ? ", so it is held in a lease queue until it finishes"

@@ -39,7 +39,7 @@ command_help help_text() {
              "to the queue. A third exits immediately.",
              "If QUEUE is named failed, topology or check, put -- before it, because these words "
              "are also subcommands of the worker."},
-        .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--queue", "--rate",
+        .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--max-attempts", "--rate",
                            "--stay-open", "--exit-when-empty", "--once", "--url"},
         .statuses = {
             {"0", "The worker stopped as requested."},

@@ -4,6 +4,7 @@
 #include <broker/queues.hpp>
 #include <console/progress.hpp>
 #include <io/escalate.hpp>
+#include <io/host_name.hpp>
 #include <units/duration.hpp>
 #include <units/number.hpp>
 #include <worker/event_json.hpp>
@@ -12,7 +13,10 @@
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <functional>
 
 namespace taskwire::tools::worker {
 namespace {
@@ -144,7 +148,8 @@ std::string monitor::status(std::size_t width) {
                       .busy = std::min(driver_.tasks().busy_count(), slot_count()),
                       .slots = slot_count(),
                       .rate_per_s = counts_.rate_per_s(clock::now()),
-                      .paused = driver_.tasks().is_any_paused(),
+                      .paused =
+                          driver_.tasks().is_any_breaker_open() || driver_.tasks().is_any_paused(),
                       .is_connected = connection_.is_connected()};
     if (counts_.retried() > 0)
         now.retried = counts_.retried();
@@ -170,7 +175,7 @@ void monitor::summarize(std::uint64_t written) {
     worker_summary summary = counts_.summarize(now, options_.jobs);
     if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::failure_action::keep)
         summary.failed_queue = options_.queues.front().failed;
-    if (driver_.tasks().is_any_paused())
+    if (driver_.tasks().is_any_breaker_open())
         say_.warning(fmt::format(
             "exiting while every task{} is failing; fix the cause before you restart the worker",
             queues_.size() > 1 ? " of a queue" : ""));
@@ -233,7 +238,7 @@ std::string monitor::why_not_live() const {
     return connection_.is_connected() ? "" : "no connection to the broker";
 }
 
-std::string monitor::why_not_ready() const {
+std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     if (!connection_.is_connected())
         return why_not_live();
     if (driver_.tasks().is_draining())
@@ -257,7 +262,11 @@ std::string monitor::why_not_ready() const {
     if (phase_ != health::service_phase::ready)
         return "starting";
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
-        if (driver_.tasks().is_paused(queue)) {
+        if (only_for.value_or(queue) != queue)
+            continue;
+        if (driver_.tasks().is_paused(queue))
+            return fmt::format("queue '{}' is paused", options_.queues[queue].name);
+        if (driver_.tasks().is_breaker_open(queue)) {
             return queues_.size() == 1 ? "paused: every task fails"
                                        : fmt::format("paused: every task of queue '{}' fails",
                                                      options_.queues[queue].name);
@@ -284,6 +293,36 @@ health::response monitor::respond(const health::request& asked) const {
     for (const health::queue_health& each : queues_)
         state.ready_tasks.push_back(state.is_connected ? each.ready(now) : std::nullopt);
     return {200, metrics_.render(state)};
+}
+
+worker_report monitor::report_on(std::size_t queue) const {
+    using scheduling::task_outcome;
+    const work_queue& of = driver_.queues()[queue];
+    worker_report result{.host = host_name(),
+                         .pid = static_cast<std::uint64_t>(::getpid()),
+                         .version = version_number(),
+                         .slots = slot_count(),
+                         .busy = std::min(driver_.tasks().busy_count(), slot_count()),
+                         .not_ready = why_not_ready(queue),
+                         .consumers = driver_.consumer_count(queue) +
+                                      driver_.lingering_consumer_count(queue),
+                         .done = metrics_.count_of(queue, task_outcome::done),
+                         .retried = metrics_.count_of(queue, task_outcome::retried),
+                         .failed = metrics_.count_of(queue, task_outcome::failed),
+                         .is_paused = driver_.tasks().is_paused(queue),
+                         .is_queue_unavailable = of.loss || connection_.awaits_queue(of.name),
+                         .retry_delays = options_.retries.delays.times};
+    const auto now = clock::now();
+    for (const auto& [number, each] : driver_.tasks().held_tasks()) {
+        if (each.queue() != queue)
+            continue;
+        ++(each.slot() ? result.running : result.prefetched);
+        if (const auto age = each.ran_for(now); age && each.slot())
+            result.oldest_tasks.push_back({each.facts.id, *age});
+    }
+    std::ranges::sort(result.oldest_tasks, std::greater{}, &worker_report::running_task::age);
+    result.oldest_tasks.resize(std::min(result.oldest_tasks.size(), worker_report::task_count_max));
+    return result;
 }
 
 void monitor::report() {

@@ -6,6 +6,7 @@
 #include <health/queue_health.hpp>
 #include <health/server.hpp>
 #include <health/service_manager.hpp>
+#include <task_format/roll_call.hpp>
 #include <worker/driver.hpp>
 #include <worker/event_text.hpp>
 #include <worker/statistics.hpp>
@@ -40,6 +41,8 @@ class monitor {
     /// Lets the event loop end.
     void stop();
 
+    /// For a roll call; without the id.
+    worker_report report_on(std::size_t queue) const;
     /// `written`: bytes on stdout.
     void summarize(std::uint64_t written);
 
@@ -56,7 +59,8 @@ class monitor {
     std::size_t slot_count() const { return options_.command.empty() ? 1 : options_.jobs; }
     /// Both are "" if all is well.
     std::string why_not_live() const;
-    std::string why_not_ready() const;
+    /// `only_for`: a queue, which the pause or the breaker of another does not affect.
+    std::string why_not_ready(std::optional<std::size_t> only_for = {}) const;
     health::response respond(const health::request& asked) const;
     void report();
 

@@ -110,7 +110,7 @@ option_group retry_options(worker_options& out, raw_options& raw) {
               "A task is retried once after each delay. A * after the last delay repeats it, as in "
               "1m,1h*. none disables retries."},
              {"--max-attempts", takes::number(rules.attempt_count_max),
-              "Limit the number of attempts, regardless of --retry"},
+              "Give up on a task after N attempts", "This applies regardless of --retry."},
              {"--jitter",
               takes::parsed("PERCENT", rules.jitter_percent, parse_percent,
                             fmt::format("{}%", rules.jitter_percent)),
@@ -184,7 +184,10 @@ option_group operation_options(worker_options& out) {
           "ADDRESS is a port on 127.0.0.1, HOST:PORT, or the path of a Unix socket."},
          {"--stall-after", takes::time(out.stall_time),
           "Fail /ready if a slot is idle for TIME although tasks are ready",
-          "0 disables this check."}}};
+          "0 disables this check."},
+         {"--no-roll-call", takes::nothing(out.skips_roll_call), "Do not answer taskwire status",
+          "This saves a queue, a channel and an idle connection. A pause then takes up to 5s to "
+          "reach this worker."}}};
 }
 
 /// `70-79`, or one alone.

@@ -73,6 +73,7 @@ struct worker_options {
     bool logs_json = false;
     bool writes_json = false; // --jsonl
     std::optional<health::address> health_address;
+    bool skips_roll_call = false;
     std::chrono::milliseconds stall_time{30'000};
 
     char terminator() const { return null_terminated ? '\0' : '\n'; }

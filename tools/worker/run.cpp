@@ -16,6 +16,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <filesystem>
 #include <memory>
 
 namespace taskwire::tools::worker {
@@ -35,13 +36,26 @@ void refuse_late_subcommand(const std::string& queue, const std::vector<std::str
     }
 }
 
+std::string remedy_for_command(const worker_options& options) {
+    const std::string& program = options.command.front();
+    std::error_code missing;
+    if (program.find('/') != std::string::npos &&
+        std::filesystem::is_regular_file(program, missing))
+        return "check that the file is executable (chmod +x), and its #! line";
+    if (program.find('{') != std::string::npos)
+        return "placeholders are replaced only in the arguments of COMMAND";
+    if (program.find(' ') != std::string::npos)
+        return "to run a command line, put --shell before it";
+    return fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
+                       options.queues.front().name);
+}
+
 /// Prints an error if not. A mistyped command line must not create queues.
 bool can_execute_command(const worker_options& options, reporter& log) {
     const std::string reason = check_executable(options.command, child_environment(environ, {}));
     if (!reason.empty()) {
         log.error(fmt::format("'{}': cannot execute: {}", options.command.front(), reason),
-                  fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
-                              options.queues.front().name));
+                  remedy_for_command(options));
     }
     return reason.empty();
 }

@@ -113,8 +113,8 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
     return {
         "Queues, rate and batches",
         {{"--queue", takes::texts("NAME[:N]", raw.queues),
-          "Use instead of QUEUE; repeat for several queues",
-          "N is the weight of the queue. You can also give a list such as a:4,b. Write \\, for a "
+          "Serve NAME with weight N, instead of QUEUE",
+          "For several queues, repeat the option or give a list such as a:4,b. Write \\, for a "
           "comma in a name. Queues that have tasks share the slots in proportion to their weights, "
           "which default to 1. --jobs then defaults to the sum of the weights."},
          {"--instance", takes::text("NAME", raw.instance),

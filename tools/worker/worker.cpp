@@ -72,6 +72,8 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       supervisor_(strand_, options, {client_, carrier_}, queues_, driver_, watch_, say,
                   [this](const advice& why) { fail(why); }),
       monitor_(strand_, options, say, driver_, watch_, carrier_),
+      pauses_(strand_, driver_, carrier_, say),
+      responder_(strand_, driver_, carrier_, watch_, pauses_, monitor_, say),
       probe_(strand_, queues_, driver_, carrier_, watch_, say),
       changed_(strand_),
       alarm_(strand_) {
@@ -92,6 +94,8 @@ int worker::run() {
         driver_.stop_timers();
         supervisor_.stop();
         monitor_.stop();
+        pauses_.stop();
+        responder_.stop();
         carrier_.close();
         family_->stop();
         say_.line().detach();
@@ -146,7 +150,8 @@ asio::awaitable<void> worker::work() {
         start_work();
         while (!lifecycle_.is_over())
             co_await changed_.wait();
-        co_await driver_.close_runner();
+        std::function<bool()> is_hurried = [this] { return !lifecycle_.awaits_children(); };
+        co_await driver_.close_runner(std::move(is_hurried));
         co_await await_reader();
     }
     co_await close();
@@ -165,12 +170,19 @@ asio::awaitable<void> worker::open() {
         context_ = queues_[each].context; // for the advice, if this throws
         co_await supervisor_.open(each);
     }
-    if (!lifecycle_.has_error() && !options_.command.empty())
+    if (lifecycle_.has_error())
+        co_return;
+    for (std::size_t each = 0; each < queues_.size(); ++each)
+        co_await pauses_.check(each);
+    if (!options_.command.empty())
         co_await queues_.front().copies.check_permission();
+    co_await carrier_.rest(); // at a limit, the consumers need its channel more
     if (!lifecycle_.has_error() && queues_.size() == 1) { // of several, none may hold up the start
         std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
         co_await watch_.repeat_until_done(std::move(step), queues_.front().name);
     }
+    if (!lifecycle_.has_error() && !options_.skips_roll_call && !options_.shared.must_exist)
+        co_await responder_.start();
 }
 
 void worker::start_work() {
@@ -178,6 +190,7 @@ void worker::start_work() {
     driver_.start();
     monitor_.on_working();
     asio::co_spawn(strand_, probe_.watch_rungs(), escalate);
+    asio::co_spawn(strand_, pauses_.await_resumes(), escalate);
     lifecycle_.on_working(clock::now());
     watch_lifecycle();
 }
@@ -198,6 +211,8 @@ asio::awaitable<void> worker::close() {
     out_.close();
     monitor_.on_closing();
     probe_.stop();
+    pauses_.stop();
+    responder_.stop();
     supervisor_.stop();
     if (lifecycle_.is_broker_silent())
         client_.close(asio::detached); // soon ends what waits for an answer

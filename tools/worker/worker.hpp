@@ -12,8 +12,10 @@
 #include <worker/driver.hpp>
 #include <worker/monitor.hpp>
 #include <worker/options.hpp>
+#include <worker/pause_watch.hpp>
 #include <worker/queue_probe.hpp>
 #include <worker/queue_supervisor.hpp>
+#include <worker/roll_call_responder.hpp>
 #include <worker/stop_watchdog.hpp>
 
 #include <asio/cancellation_signal.hpp>
@@ -89,6 +91,8 @@ class worker {
     driver driver_;
     queue_supervisor supervisor_;
     monitor monitor_;
+    pause_watch pauses_;
+    roll_call_responder responder_;
     queue_probe probe_;
     wake_up changed_;
     alarm_clock alarm_; // of the lifecycle

@@ -19,6 +19,7 @@ driver::handlers worker::make_handlers() {
                 lifecycle_.on_idle(clock::now());
                 watch_lifecycle();
             },
+        .on_delivery = [this](std::size_t queue) { pauses_.on_delivery(queue); },
         .on_taken_back = std::bind_front(&worker::on_taken_back, this),
         .on_unavailable = [this](std::size_t queue,
                                  const error& why) { supervisor_.on_unavailable(queue, why); },
@@ -76,11 +77,14 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
 
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
-    if (std::holds_alternative<client_event::lost>(event))
+    if (std::holds_alternative<client_event::lost>(event)) {
+        pauses_.on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
+    }
     if (std::holds_alternative<client_event::recovered>(event)) {
         driver_.on_reconnected();
         monitor_.on_reconnected();
+        responder_.on_reconnected();
     }
 }
 

@@ -110,6 +110,7 @@ void conduct::see_begin(number task_number, const action::run& what) {
                            !may_be_overdue(task) && !probed_.contains(task);
     const bool is_new = !std::exchange(known.is_counted, true);
     check(!is_stopped_, "no task begins after a stop");
+    check(!is_new || !queues_[known.from.queue].is_paused, "no task of a paused queue begins");
     check(!is_new || known.is_open, "no task begins that the broker has taken back");
     check(!is_new || ++task_count_ <= options_.task_count_max.value_or(UINT64_MAX),
           "no more tasks begin than were asked for");
@@ -207,6 +208,7 @@ void conduct::on_quiet(bool takes_tasks) const {
     const auto pause = queues_[0].failure_count == options_.breaker_threshold ? 1s : 10s;
     // A task that is kept for its crashes uses the rate, too, though nothing runs.
     const bool may_pause =
+        queues_[0].is_paused ||
         (is_breaker_open(0) && time_.now() < queues_[0].failed_at + pause) ||
         time_.now() < used_at_ + options_.rate.interval * std::int64_t(options_.batch_size);
     check(takes_tasks || !hand_.empty() || is_draining_ || may_pause,

@@ -34,6 +34,7 @@ class conduct {
     void on_deleted(std::size_t queue);
     /// Of one channel, for an acknowledgement that was late; else of the connection.
     void on_loss(const std::optional<tools::scheduling::origin>& channel);
+    void on_paused(std::size_t queue, bool is_paused) { queues_[queue].is_paused = is_paused; }
     void on_stop() { is_stopped_ = true; }
     void on_suspended() { was_suspended_ = true; }
 
@@ -82,6 +83,7 @@ class conduct {
     struct queue_state {
         std::uint64_t failure_count = 0; ///< that the breaker counts, since the last success
         time_point failed_at = {};       ///< the last of them
+        bool is_paused = false;
     };
 
     void see_begin(number task_number, const tools::scheduling::action::run& what);

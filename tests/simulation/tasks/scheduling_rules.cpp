@@ -65,7 +65,7 @@ void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
 
 void scheduling_rules::on_breaker(std::size_t queue, bool has_failures, bool is_open) {
     queues_[queue].has_failures = has_failures;
-    queues_[queue].is_paused = is_open;
+    queues_[queue].is_breaker_open = is_open;
     is_crowded_ = is_crowded_ || has_failures;
 }
 
@@ -92,8 +92,8 @@ void scheduling_rules::see(const action::cancel& what) {
     const auto& traits = host_.traits(queue);
     check(is_draining_ || has_consumer(queue) || !(traits.is_auto_delete || traits.expires),
           "the worker never causes a queue to be deleted");
-    check(unsettled >= cancelled.mapped().prefetch || is_draining_ || queues_[queue].is_paused ||
-              may_have_suspects_,
+    check(unsettled >= cancelled.mapped().prefetch || is_draining_ ||
+              queues_[queue].is_breaker_open || queues_[queue].is_paused || may_have_suspects_,
           "no delivery can cross a cancel, which would count as a lost run");
     check(!traits.has_single_active_consumer || !is_working,
           "a single active consumer stays until its task has ended");
@@ -102,6 +102,7 @@ void scheduling_rules::see(const action::cancel& what) {
 void scheduling_rules::see(const action::fetch& what) const {
     const auto& traits = host_.traits(what.queue);
     check(!is_draining_, "a worker that drains fetches nothing");
+    check(!queues_[what.queue].is_paused, "nothing is fetched from a paused queue");
     check(!traits.has_single_active_consumer, "no fetch bypasses a single active consumer");
     check(what.count == 1 || !traits.is_auto_delete || has_consumer(what.queue),
           "no temporary consumer causes a queue to be deleted");
@@ -210,7 +211,7 @@ std::size_t scheduling_rules::used_slot_count(bool with_all_delayed) const {
         if (each.slot)
             busy.insert(*each.slot);
         else if ((each.is_delayed && with_all_delayed) ||
-                 (!came_unasked && !queues_[each.from.queue].is_paused))
+                 (!came_unasked && !queues_[each.from.queue].is_breaker_open))
             ++waiting[each.from.queue];
     }
     std::size_t count = busy.size();

@@ -30,6 +30,7 @@ class scheduling_rules {
     void on_run_ended(std::size_t slot, bool is_done);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
+    void on_paused(std::size_t queue, bool is_paused) { queues_[queue].is_paused = is_paused; }
     void on_breaker(std::size_t queue, bool has_failures, bool is_open);
 
     // actions
@@ -64,6 +65,7 @@ class scheduling_rules {
         bool is_open = true;
         time_point opened_at = {};
         bool has_failures = false;
+        bool is_breaker_open = false;
         bool is_paused = false;
     };
 

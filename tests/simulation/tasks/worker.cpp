@@ -91,6 +91,8 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
       rules_(all.time, book, host, options_.scheduling, options_.setting),
       fetch_channels_(options_.scheduling.queue_count()) {
     open_children();
+    if (options_.paused_queue)
+        set_paused(*options_.paused_queue, true);
 }
 
 void worker::on_delivery(const task_channel& by, const delivery& next) {

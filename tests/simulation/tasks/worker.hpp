@@ -38,6 +38,7 @@ struct worker_options {
     bool has_retry_queues = true; ///< for tasks that fail; else it may not declare them
     bool may_publish = true;
     bool reconnects = true;
+    std::optional<std::size_t> paused_queue = {}; ///< when it starts
 };
 
 /// For a trace.
@@ -64,6 +65,8 @@ class worker {
     }
     /// It gets so many signals, within some seconds.
     void stop(unsigned signal_count);
+    /// A roll call announces that a queue has been paused or resumed.
+    void announce_pause(std::size_t queue, bool is_paused);
     /// Whoever read its stdout has gone.
     void lose_output();
     line& any_line(dice& roll) { return roll.chance(60) ? input_ : output_; }
@@ -108,6 +111,7 @@ class worker {
     // worker_channels.cpp
     void on_open();
     void on_lost();
+    void set_paused(std::size_t queue, bool is_paused);
     void execute(const tools::scheduling::action::subscribe& what);
     void execute(const tools::scheduling::action::cancel& what);
     void execute(const tools::scheduling::action::poll& what);

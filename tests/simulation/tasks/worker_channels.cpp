@@ -44,6 +44,20 @@ void worker::on_lost() {
     carry_out();
 }
 
+void worker::announce_pause(std::size_t queue, bool is_paused) {
+    self_.after(all_.latency_max, [this, queue, is_paused] {
+        set_paused(queue, is_paused);
+        carry_out();
+    });
+}
+
+void worker::set_paused(std::size_t queue, bool is_paused) {
+    idle_since_.reset();
+    judge_.on_paused(queue, is_paused);
+    rules_.on_paused(queue, is_paused);
+    scheduler_.set_paused(queue, is_paused, self_.now());
+}
+
 // --- consumers
 
 void worker::execute(const action::subscribe& what) {

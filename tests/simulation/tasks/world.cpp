@@ -61,7 +61,8 @@ class task_world {
                                              may_end(), scheduling.weights.size());
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
-        options_.setting.is_calm = fault_count_ == 0 && !book_->has_deadly() &&
+        const bool has_pause = seed % 7 == 4;
+        options_.setting.is_calm = fault_count_ == 0 && !has_pause && !book_->has_deadly() &&
                                    (options_.has_command || options_.stumble_percent == 0);
         options_.setting.is_quick = all_.latency_max < 30ms;
         host_ = std::make_unique<tasks::broker>(
@@ -82,6 +83,8 @@ class task_world {
         draw_faults();
         draw_troubles();
         draw_questions(rungs);
+        if (has_pause)
+            draw_pause();
     }
 
     outcome live() {
@@ -164,6 +167,21 @@ class task_world {
                  [this, queue = roll.below(options_.scheduling.queue_count()), time = draw_time()] {
                      all_.tell("queue " + std::to_string(queue), "loses its leader");
                      host_->make_unavailable(queue, 3 * time);
+                 });
+    }
+
+    /// Workers that start meanwhile find the queue paused.
+    void draw_pause() {
+        const std::size_t queue = all_.roll.below(options_.scheduling.queue_count());
+        const duration begin = all_.roll.between(duration{0}, duration{10s});
+        for (const bool is_paused : {true, false})
+            plan(is_paused ? begin : begin + all_.roll.between(duration{1ms}, duration{100s}),
+                 [this, queue, is_paused] {
+                     all_.tell("queue " + std::to_string(queue), is_paused ? "pauses" : "resumes");
+                     options_.paused_queue = is_paused ? std::optional(queue) : std::nullopt;
+                     for (const auto& each : workers_)
+                         if (each)
+                             each->announce_pause(queue, is_paused);
                  });
     }
 

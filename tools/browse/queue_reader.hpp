@@ -4,15 +4,17 @@
 
 #include <taskwire/client.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
 /// Where a task that was read can be settled; what is kept of it when its bytes are freed.
 struct read_place {
@@ -64,6 +66,10 @@ class queue_reader {
     bool is_full() const;
     /// From now on it holds as many as there are.
     void hold_all() { must_hold_all_ = true; }
+    /// Reads no more than so many in all.
+    void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
+    /// How many it will read if nobody else takes any; 0 if that is unknown.
+    std::uint64_t expected_count() const;
     /// After this next() returns nothing.
     void stop() { has_stopped_ = true; }
     /// Tells that the last message was read before in this run, so it is none of those counted.
@@ -92,6 +98,8 @@ class queue_reader {
     asio::awaitable<bool> close();
 
   private:
+    static constexpr std::uint64_t no_limit = std::numeric_limits<std::uint32_t>::max();
+
     enum class stage {
         consuming,
         ending, // basic.cancel was sent
@@ -127,6 +135,7 @@ class queue_reader {
     std::string queue_;
     std::optional<std::uint32_t> count_;
     std::vector<page> pages_;
+    std::uint64_t limit_ = no_limit;
     std::uint64_t taken_ = 0;
     std::uint64_t bytes_taken_ = 0;
     std::uint64_t repeats_ = 0;
@@ -142,4 +151,4 @@ class queue_reader {
     bool has_stopped_ = false;
 };
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

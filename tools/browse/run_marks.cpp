@@ -1,11 +1,11 @@
-#include <failed/run_marks.hpp>
+#include <browse/run_marks.hpp>
 
 #include <task_format/message_id.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <cstddef>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
 namespace {
 
@@ -49,4 +49,4 @@ run_marks::origin run_marks::origin_of(table_view headers) const {
     return has_ours ? origin::recopied : origin::unseen;
 }
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <browse/copies.hpp>
+#include <browse/queue_reader.hpp>
+#include <browse/run_marks.hpp>
 #include <console/reporter.hpp>
-#include <failed/copies.hpp>
-#include <failed/queue_reader.hpp>
-#include <failed/run_marks.hpp>
 
 #include <taskwire/client.hpp>
 
@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
-/// The part that gives tasks back to the failed queue. Reading loses no task, whatever the queue's
+/// The part that gives tasks back to their queue. Reading loses no task, whatever the queue's
 /// policies say. Up to RabbitMQ 4.2 a requeue is a failed delivery, and the queue drops the task at
 /// a limit that no client can query; from 4.3 on a policy can hide a requeued task for a while. So
 /// a copy takes the task's place, at the end of the queue, and the original goes once the copy is
@@ -28,7 +28,7 @@ class returner {
   public:
     /// `remedy`: how to have a policy that loses no task.
     returner(client on, queue_reader& from, carrier& copies, const run_marks& marks, reporter& say,
-             std::string queue, std::string remedy);
+             std::string queue, keeping_rules rules, std::string remedy);
 
     /// Call it when the reader is open.
     asio::awaitable<void> prepare();
@@ -69,6 +69,7 @@ class returner {
     const run_marks& marks_;
     reporter& say_;
     std::string queue_;
+    keeping_rules rules_;
     std::string remedy_;
     std::vector<read_task> tasks_;
     std::vector<read_task> repeats_;
@@ -80,4 +81,4 @@ class returner {
     bool has_replaced_ = false;
 };
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

@@ -6,16 +6,16 @@
 
 #include <string>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
-/// How a run of `failed` recognizes the tasks that it has published when they reach it again.
+/// How a pass over a queue recognizes the tasks that it has published when they reach it again.
 /// Counting is not enough: a copy overtakes every unread task of a lower priority. Workers keep the
 /// header, so a retried task that fails again still has it.
 class run_marks {
   public:
     enum class origin {
         unseen,   // this run has not published it
-        kept,     // this run put it back into the failed queue
+        kept,     // this run put it back into the queue
         retried,  // this run retried it, and it has failed again
         recopied, // another run has published it after this one
     };
@@ -32,4 +32,4 @@ class run_marks {
     std::string retried_;
 };
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

@@ -1,4 +1,4 @@
-#include <failed/queue_reader.hpp>
+#include <browse/queue_reader.hpp>
 
 #include <broker/queue_stats.hpp>
 
@@ -11,7 +11,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
 namespace {
 
@@ -55,6 +55,7 @@ asio::awaitable<bool> queue_reader::open() {
 
 asio::awaitable<std::optional<read_task>> queue_reader::next() {
     int silence_count = 0;
+    has_stopped_ = has_stopped_ || read() >= limit_;
     while (!has_stopped_ && !has_read_all()) {
         if (is_full())
             co_return std::nullopt;
@@ -85,6 +86,10 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
         held_elsewhere_ = *count_ - std::min<std::uint64_t>(*count_, read());
     has_stopped_ = true;
     co_return std::nullopt;
+}
+
+std::uint64_t queue_reader::expected_count() const {
+    return count_ ? std::min<std::uint64_t>(*count_, limit_) : limit_ == no_limit ? 0 : limit_;
 }
 
 /// Two pages at a time, because their bytes may be kept; and no page that would be tiny.
@@ -159,6 +164,7 @@ std::size_t queue_reader::page_size() const {
     }
     if (count_)
         size = std::min(size, *count_ + arrivals_ - read() + repeats_ahead_);
+    size = std::min(size, limit_ - read() + repeats_ahead_);
     if (!must_hold_all_) {
         const bool is_bound_lost = pinned_ + page_size_min > held_count_max;
         size = std::min<std::uint64_t>(size, held_count_max - (is_bound_lost ? 0 : held_));
@@ -329,4 +335,4 @@ asio::awaitable<std::optional<std::uint32_t>> queue_reader::count_now() {
     co_return count;
 }
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

@@ -1,4 +1,4 @@
-#include <failed/returner.hpp>
+#include <browse/returner.hpp>
 
 #include <broker/broker_version.hpp>
 
@@ -10,7 +10,7 @@
 #include <iterator>
 #include <utility>
 
-namespace taskwire::tools::failed {
+namespace taskwire::tools::browse {
 
 namespace {
 
@@ -32,13 +32,14 @@ int priority_of(const delivery& task) {
 } // namespace
 
 returner::returner(client on, queue_reader& from, carrier& copies, const run_marks& marks,
-                   reporter& say, std::string queue, std::string remedy)
+                   reporter& say, std::string queue, keeping_rules rules, std::string remedy)
     : client_(std::move(on)),
       reader_(from),
       copies_(copies),
       marks_(marks),
       say_(say),
       queue_(std::move(queue)),
+      rules_(rules),
       remedy_(std::move(remedy)) {}
 
 asio::awaitable<void> returner::prepare() {
@@ -117,7 +118,8 @@ void returner::warn_of_hidden_tasks() {
 /// against it, which only a copy clears.
 bool returner::is_requeueing_better() const {
     const auto is_altered = [this](const read_task& each) {
-        return is_altered_by_copying(each.message, copies_.login());
+        return rules_.prefers_requeue != nullptr &&
+               rules_.prefers_requeue(each.message, copies_.login());
     };
     const auto was_lost = [](const read_task& each) { return each.message.delivery_count() > 0; };
     return !is_counted_ && !is_long_ && !has_replaced_ && std::ranges::any_of(tasks_, is_altered) &&
@@ -179,7 +181,7 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
     const auto first = std::ranges::find(is_copied_, false) - is_copied_.begin();
     for (auto i = static_cast<std::size_t>(first); i < end && problem.empty(); ++i) {
         const delivery& task = group[i].message;
-        message_copy copy = copy_to_keep(task, copies_.login());
+        message_copy copy = rules_.copy(task, copies_.login());
         marks_.mark_kept(copy.headers());
         const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
             is_copied_[i] = outcome.confirmed();
@@ -254,4 +256,4 @@ void returner::settle(const std::vector<read_task>& group) {
     }
 }
 
-} // namespace taskwire::tools::failed
+} // namespace taskwire::tools::browse

@@ -1,0 +1,47 @@
+"""What the tests of status, top, peek, move, purge, pause and resume share."""
+import json
+import os
+import subprocess
+
+import worker_support
+from worker_support import PATIENCE_S, Gate, WorkerCase, until
+
+
+class AdminCase(WorkerCase):
+    def program(self, subcommand, *arguments):
+        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
+        return [taskwire, subcommand, "--url", self.broker, *arguments]
+
+    def taskwire(self, *arguments, expect=0, **options):
+        """Returns stdout and stderr."""
+        done = subprocess.run(self.program(*arguments), capture_output=True, text=True, timeout=PATIENCE_S,
+                              **({"input": ""} | options))
+        self.assertEqual(done.returncode, expect, done.stderr)
+        return done.stdout, done.stderr
+
+    def produce(self, *arguments):
+        self.taskwire("producer", "--create", self.queue, *arguments)
+
+    def status(self, *options):
+        return json.loads(self.taskwire("status", "--json", self.queue, *options)[0])
+
+    def until_status(self, **expected):
+        """A list is compared by its length."""
+        def matches():
+            found = self.status()
+            return all((len(found[name]) if name == "workers" else found[name]) == value
+                       for name, value in expected.items())
+        until(matches, f"the status {expected}")
+
+    def gate(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        return gate
+
+    def rabbitmqctl(self, *arguments):
+        done = subprocess.run([worker_support.BROKER_SH, "ctl", worker_support.BROKER_DIR, "-q", *arguments],
+                              check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+        return done.stdout
+
+    def bodies(self, queue=None):
+        return [self.take(queue)[2].decode() for _ in range(self.count(queue))]

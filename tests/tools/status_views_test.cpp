@@ -1,0 +1,99 @@
+#include <status/status_text.hpp>
+#include <status/top_view.hpp>
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <string>
+
+namespace taskwire::tools::status {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+/// With one worker that runs two tasks.
+queue_status mails(std::uint64_t ready, std::uint64_t done) {
+    return {.queue = "mails",
+            .ready = ready,
+            .waiting = 3,
+            .failed = 0,
+            .consumers = 2,
+            .is_paused = false,
+            .workers = {{.id = "w",
+                         .host = "box",
+                         .slots = 2,
+                         .busy = 2,
+                         .consumers = 2,
+                         .running = 2,
+                         .done = done,
+                         .oldest_tasks = {{"old", 9s}, {"new", 1s}}}},
+            .silent_workers = 0};
+}
+
+std::size_t column_count(const std::string& line) {
+    const auto starts_character = [](unsigned char c) { return (c & 0xc0U) != 0x80U; };
+    return static_cast<std::size_t>(std::ranges::count_if(line, starts_character));
+}
+
+} // namespace
+
+TEST_CASE("a count that others may add to is a lower bound, and null in JSON") {
+    queue_status queue = mails(1'200, 0);
+    CHECK(queue_rows({queue})[1] == text_row{"mails", "1 200", "2", "3", "0", "1", "active"});
+    SUBCASE("a consumer that has not answered") {
+        queue.consumers = 3;
+    }
+    SUBCASE("a worker that has not answered") {
+        queue.silent_workers = 1;
+    }
+    CHECK(queue_rows({queue})[1][2] == "2+");
+    CHECK(nlohmann::json::parse(render_json(queue))["running"].is_null());
+    CHECK(remarks_on(queue).size() == 1);
+}
+
+TEST_CASE("an unavailable queue has no counts") {
+    const queue_status queue{.queue = "mails", .state = queue_state::unavailable};
+    CHECK(queue_rows({queue})[1] == text_row{"mails", "?", "?", "?", "?", "?", "unavailable"});
+}
+
+TEST_CASE("rates come from what workers have finished, and from the growth of the queue") {
+    trend of;
+    const trend::time_point start;
+    of.add(mails(1'000, 500), start);
+    CHECK_FALSE(of.rate_out());
+    of.add(mails(960, 560), start + 2s);
+    CHECK(of.rate_out() == 30.0);
+    CHECK(of.rate_in() == 10.0);
+    CHECK(of.time_until_empty() == 48s);
+    SUBCASE("what a new worker has done before does not count") {
+        queue_status later = mails(960, 9'000);
+        later.workers[0].id = "another";
+        of.add(later, start + 4s);
+        CHECK(of.rate_out() == 15.0);
+    }
+    SUBCASE("a growing queue is never empty") {
+        of.add(mails(2'000, 620), start + 4s);
+        CHECK_FALSE(of.time_until_empty());
+    }
+}
+
+TEST_CASE("the screen fits a terminal of any size") {
+    top_state state{.broker = "localhost:5672", .time = "12:00:00"};
+    state.queues = {mails(1'000, 0), mails(5, 0)};
+    state.queues[0].workers.resize(60, state.queues[0].workers[0]);
+    state.trends.resize(2);
+    for (std::uint64_t second = 0; second < 500; ++second)
+        state.trends[0].add(mails(second, second), trend::time_point(std::chrono::seconds(second)));
+    for (const std::size_t width : {1U, 2U, 29U, 30U, 80U, 200U}) {
+        for (const std::size_t height : {1U, 2U, 3U, 4U, 5U, 6U, 9U, 24U, 50U}) {
+            const std::vector<std::string> lines = render_screen(state, {width, height}, false);
+            CHECK(lines.size() <= height);
+            CHECK(std::ranges::all_of(lines, [width](const std::string& each) {
+                return column_count(each) <= width && each.find('\x1b') == std::string::npos;
+            }));
+        }
+    }
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,199 @@
+#!/usr/bin/env python3
+"""taskwire pause, resume, peek, move and purge, and the summary of taskwire failed.
+
+Usage: worker_steering_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+"""
+import json
+import os
+import pty
+
+import worker_support
+from admin_support import AdminCase
+from terminal import needs_terminal
+from worker_support import OwnBrokerCase, until
+
+ECHO = ("echo", "{}")
+
+
+class Pause(AdminCase):
+    def setUp(self):
+        super().setUp()
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+
+    def test_running_tasks_finish_and_no_other_starts(self):
+        gate = self.gate()
+        self.produce("a", "b", "c")
+        worker = self.start(self.queue, "--shell", f"{gate.shell()}; cat")
+        gate.await_begun()
+        self.assertIn("1 worker confirmed that; 1 still running", self.taskwire("pause", self.queue)[1])
+        self.until_status(running=1, other_consumers=0)
+        gate.let_go(3)
+        self.until_status(ready=2, running=0, paused=True, consumers=0)
+        answer = self.status()["workers"][0]
+        self.assertEqual((answer["done"], answer["not_ready"]), (1, f"queue '{self.queue}' is paused"))
+        self.taskwire("resume", self.queue)
+        self.assertEqual(worker.stdout.read(3), b"abc")
+
+    def test_a_pause_charges_no_task_of_a_worker_at_full_speed(self):
+        self.taskwire("producer", "--create", self.queue, input="task\n" * 20_000)
+        worker = self.start("--stay-open", "--prefetch", "64", "--max-crashes", "1", "--exit-when-empty", self.queue,
+                            "--shell", 'while read -r ticket _; do echo "task-done $ticket 0"; done')
+        self.until_status(workers=1)
+        for _ in range(3):
+            self.taskwire("pause", self.queue)
+            self.until_status(running=0, prefetched=0)
+            self.taskwire("resume", self.queue)
+        self.assertRegex(self.finish(worker, 0)[1], "20 ?000 ok, 0 failed")
+
+    def test_only_the_paused_queue_of_a_worker_stops(self):
+        other = self.queue + "-other"
+        self.addCleanup(self.channel.queue_delete, other)
+        self.produce("paused")
+        self.taskwire("pause", self.queue)
+        self.taskwire("producer", "--create", other, "active")
+        worker = self.start("--queue", f"{self.queue},{other}", "--", *ECHO)
+        self.assertEqual(worker.stdout.readline(), b"active\n")
+        self.until_status(ready=1, workers=1)
+        self.assertIsNone(json.loads(self.taskwire("status", "--json", other)[0])["workers"][0]["not_ready"])
+        self.taskwire("resume", self.queue)
+        self.assertEqual(worker.stdout.readline(), b"paused\n")
+
+    def test_it_names_the_consumers_that_may_not_obey(self):
+        self.produce()
+        self.connection.channel().basic_consume(self.queue, lambda *_: None)
+        self.assertIn("1 consumer of", self.taskwire("pause", self.queue)[1])
+
+    def test_a_worker_without_the_roll_call_finds_out_by_itself(self):
+        self.produce("task")
+        self.taskwire("pause", self.queue)
+        worker = self.start("--no-roll-call", self.queue, *ECHO)
+        self.hear(worker, "is paused")
+        self.until_status(ready=1)
+        self.taskwire("resume", self.queue)
+        self.assertEqual(worker.stdout.readline(), b"task\n")
+
+    def test_a_missing_queue_is_a_typo(self):
+        self.assertIn("does not exist", self.taskwire("pause", self.queue, expect=78)[1])
+
+
+class BadDay(AdminCase, OwnBrokerCase):
+    def test_during_an_alarm_a_pause_arrives_late_and_nothing_is_read(self):
+        self.produce(*["task"] * 1000)
+        worker = self.start(self.queue, "sleep", "0.2")
+        self.until_status(workers=1)
+        self.node.do("ctl", "set_vm_memory_high_watermark", "0.00001")
+        self.addCleanup(self.node.do, "ctl", "set_vm_memory_high_watermark", "0.4")
+        until(lambda: "did not answer" in self.taskwire("status", self.queue)[0], "the alarm")
+        self.assertIn("within a minute", self.taskwire("pause", self.queue)[1])
+        self.assertIn("no task was read", self.taskwire("peek", self.queue, expect=75)[1])
+        self.assertIn("no task was read", self.taskwire("move", self.queue, self.failed, expect=75)[1])
+        self.hear(worker, "is paused")
+
+    def test_a_pause_holds_through_a_restart_and_for_a_later_worker(self):
+        self.produce()
+        workers = [self.start(self.queue, *ECHO)]
+        self.until_status(workers=1)
+        self.taskwire("pause", self.queue)
+        self.produce("a", "b")
+        self.node.do("restart")
+        workers.append(self.start(self.queue, *ECHO))
+        self.until_status(workers=2, paused=True, ready=2, consumers=0)
+        self.assertEqual([(each["paused"], each["done"]) for each in self.status()["workers"]], [(True, 0)] * 2)
+        self.taskwire("resume", self.queue)
+        until(lambda: sum(each["done"] for each in self.status()["workers"]) == 2, "both tasks")
+
+
+class Peek(AdminCase):
+    def test_a_hundred_looks_under_a_delivery_limit_of_one_lose_nothing(self):
+        self.channel.queue_declare(self.queue, durable=True,
+                                   arguments={"x-queue-type": "quorum", "x-delivery-limit": 1})
+        self.produce(*"abcde")
+        for _ in range(100):
+            lines = self.taskwire("peek", "--json", "-n", "2", self.queue)[0].splitlines()
+            self.assertEqual([json.loads(each)["body"] for each in lines], ["a", "b"])
+        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"abcde")
+
+    def test_a_body_stays_text(self):
+        self.given(b"\x1b[2J\ntwo", message_id="m")
+        out, err = self.taskwire("peek", self.queue)
+        self.assertRegex(out, r"^ID .*\nm .*two\n$")
+        self.assertNotIn("\x1b", out)
+        self.assertIn("1 of 1", err)
+
+
+class Move(AdminCase):
+    def setUp(self):
+        super().setUp()
+        self.target = self.queue + "-target"
+        self.addCleanup(self.channel.queue_delete, self.target)
+
+    def test_all_properties_stay(self):
+        properties = {"content_type": "a/b", "content_encoding": "x", "delivery_mode": 1, "priority": 3,
+                      "correlation_id": "c", "reply_to": "r", "expiration": "3600000", "message_id": "m",
+                      "timestamp": 5, "type": "t", "user_id": "guest", "app_id": "app",
+                      "headers": {"task-attempt": 2, "nested": {"list": [1, b"\xff"]}}}
+        self.given(b"\0\xff", b"stays", **properties)
+        self.channel.queue_declare(self.target, durable=True)
+        self.assertIn("1 moved", self.taskwire("move", "-n", "1", self.queue, self.target)[1])
+        _, moved, body = self.take(self.target)
+        del moved.headers["taskwire-sequence"]
+        self.assertEqual(({name: getattr(moved, name) for name in properties}, body), (properties, b"\0\xff"))
+        self.assertFalse(self.take()[0].redelivered)
+
+    def test_it_ends_with_the_tasks_that_were_there_at_its_start(self):
+        self.produce(*"abc")
+        self.assertIn("3 moved", self.taskwire("move", "--to-url", self.broker, self.queue, self.queue)[1])
+        self.assertEqual(self.bodies(), list("abc"))
+
+    def test_a_missing_or_full_target_loses_nothing(self):
+        numbers = [str(each) for each in range(300)]
+        self.produce(*numbers)
+        self.assertIn("does not exist", self.taskwire("move", self.queue, self.target, expect=78)[1])
+        self.assertEqual(self.count(), 300)
+        self.channel.queue_declare(self.target, durable=True,
+                                   arguments={"x-max-length": 100, "x-overflow": "reject-publish"})
+        self.assertIn("may be full", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.until_count(200)
+        self.assertEqual(sorted(self.bodies() + self.bodies(self.target), key=int), numbers)
+
+
+class Purge(AdminCase):
+    rungs_ms = (3_600_000,)
+
+    def test_options_choose_what_is_deleted(self):
+        self.produce("fails")
+        self.work("--once", "--retry", "none", self.queue, "false", expect=1)
+        self.produce("--delay", "1h", "later")
+        self.produce("a", "b")
+        self.assertIn("needs --yes", self.taskwire("purge", self.queue, expect=64)[1])
+        self.assertIn("deleted 2 ready tasks", self.taskwire("purge", "-y", self.queue)[1])
+        self.until_status(ready=0, waiting=1, failed=1)
+        self.assertIn("0 ready, 1 waiting and 1 failed", self.taskwire("purge", "-y", "--all", self.queue)[1])
+        self.until_status(ready=0, waiting=0, failed=0)
+
+    @needs_terminal
+    def test_it_shows_the_counts_and_asks(self):
+        self.produce("a", "b")
+        keyboard, stdin = pty.openpty()
+        for answer, expect, left in ((b"\n", 1, 2), (b"y\n", 0, 0)):
+            os.write(keyboard, answer)
+            err = self.taskwire("purge", self.queue, input=None, stdin=stdin, expect=expect)[1]
+            self.assertIn("delete the 2 ready tasks", err)
+            self.assertEqual(self.count(), left)
+
+
+class Overview(AdminCase):
+    def test_failed_begins_with_a_summary_by_error(self):
+        self.produce("1", "2", "3")
+        self.work("--max-tasks", "3", "--retry", "none", self.queue, "--shell", 'echo "no user $(cat)" >&2; exit 3',
+                  expect=1)
+        self.assertRegex(self.taskwire("failed", self.queue)[0], r"^TASKS  ERROR\n +3  exit status 3: no user \*\n")
+        self.assertNotIn("TASKS", self.taskwire("failed", self.queue, "ls")[0])
+
+    def test_topology_takes_several_queues(self):
+        definitions = json.loads(self.taskwire("topology", "a", "b", "--print", "json")[0])
+        self.assertLessEqual({"a", "a.failed", "b", "b.failed"}, {each["name"] for each in definitions["queues"]})
+
+
+if __name__ == "__main__":
+    worker_support.main()

@@ -1,0 +1,132 @@
+#include <admin/commands.hpp>
+
+#include <admin/session.hpp>
+#include <broker/pause_marker.hpp>
+#include <status/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+struct pause_options {
+    shared_options shared;
+    status::reader_options reader;
+};
+
+command_help pause_help() {
+    return {.summary = "pause queues, so that workers start no new tasks",
+            .usage = {"[OPTIONS] QUEUE..."},
+            .examples = {{"taskwire pause mails", "running tasks still finish"},
+                         {"taskwire status mails", "see whether they have finished"},
+                         {"taskwire resume mails", "end the pause"}},
+            .description = {"The pause is stored on the broker, so it also applies to workers that "
+                            "start later, and survives a broker restart. Producers can still "
+                            "publish. Older workers and other clients ignore a pause, and this "
+                            "command warns if there are any.",
+                            "The broker's policies keep applying. message-ttl still expires tasks, "
+                            "and expires can delete a paused queue, because it has no consumers."},
+            .common_options = {"--within", "--url"},
+            .statuses = with_usual_statuses({{"0", "The queues are paused."}})};
+}
+
+command_help resume_help() {
+    return {.summary = "end the pause of queues",
+            .usage = {"[OPTIONS] QUEUE..."},
+            .examples = {{"taskwire resume mails", "workers start tasks again"},
+                         {"taskwire resume mails thumbs", "several queues"},
+                         {"taskwire status mails", "see whether a queue is paused"}},
+            .description = {"Resuming a queue that is not paused does nothing."},
+            .common_options = {"--within", "--url"},
+            .statuses = with_usual_statuses({{"0", "The queues are not paused any more."}})};
+}
+
+command_table table_of(pause_options& out, bool pauses) {
+    std::vector<option> options = with_reader_options({}, out.reader);
+    std::erase_if(options, [](const option& each) { return each.names != "--within"; });
+    return make_table(pauses ? "pause" : "resume", pauses ? pause_help() : resume_help(),
+                      std::move(options), out.shared);
+}
+
+/// Consumers come and go while workers react, so the others are counted `before`.
+void report_change(reporter& log, const status::queue_status& before,
+                   const status::queue_status& after, bool pauses) {
+    using status::count_of;
+    const auto informed = static_cast<std::uint64_t>(
+        std::ranges::count(after.workers, pauses, &worker_report::is_paused));
+    const std::uint64_t running = after.sum(&worker_report::running);
+    log.plain(fmt::format("'{}' is {}; {} confirmed that{}", after.queue,
+                          pauses ? "paused" : "active", count_of(informed, "worker"),
+                          pauses && running > 0 ? fmt::format("; {} still running", running) : ""));
+    for (const std::string& each : after.notes)
+        log.warning(each);
+    for (const worker_report& each : after.workers)
+        if (each.is_paused != pauses)
+            log.warning(fmt::format("worker {}:{} could not read the new state; its log with -v "
+                                    "says why",
+                                    each.host, each.pid));
+    if (const std::uint64_t silent = after.silent_workers.value_or(0); silent > 0)
+        log.warning(fmt::format("{} did not answer in time. That happens during a broker alarm; "
+                                "workers then follow within a minute",
+                                count_of(silent, "worker")));
+    if (const std::uint64_t others = before.other_consumers().value_or(0); pauses && others > 0)
+        log.warning(fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
+                                "the pause; workers without the roll call pause within 5s",
+                                count_of(others, "consumer"), after.queue));
+}
+
+/// The second roll call is the announcement.
+asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
+                                  std::vector<std::string> names, bool pauses) {
+    const std::vector<status::queue_status> before = co_await reader.read(names);
+    const bool is_typo = std::ranges::any_of(before, [](const status::queue_status& each) {
+        return each.state == status::queue_state::missing && each.is_paused != true;
+    });
+    if (is_typo) {
+        const int exit_status = run.report_problems(before);
+        run.log().plain("no queue was changed", true);
+        co_return exit_status;
+    }
+    for (const std::string& each : names)
+        co_await write_pause(reader.connection(), each, pauses);
+    reader.refresh();
+    const std::vector<status::queue_status> after = co_await reader.read(names);
+    for (std::size_t at = 0; at < names.size(); ++at)
+        report_change(run.log(), before[at], after[at], pauses);
+    co_return to_int(exit_code::ok);
+}
+
+int run_change(const invocation& call, bool pauses) {
+    pause_options options;
+    const auto queues = parse_queues(call, table_of(options, pauses), options.shared, 1, true);
+    if (!queues)
+        return to_int(exit_code::ok);
+    session run(call, options.shared);
+    status::status_reader reader(run.executor(), run.broker(), options.reader);
+    return run.run(change_pause(run, reader, *queues, pauses), [&] { reader.close(); });
+}
+
+} // namespace
+
+int run_pause(const invocation& call) {
+    return run_change(call, true);
+}
+
+int run_resume(const invocation& call) {
+    return run_change(call, false);
+}
+
+command_table pause_table() {
+    static pause_options options;
+    return table_of(options, true);
+}
+
+command_table resume_table() {
+    static pause_options options;
+    return table_of(options, false);
+}
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <broker/advice.hpp>
+#include <cli/console.hpp>
+#include <cli/program.hpp>
+#include <status/status_reader.hpp>
+
+#include <asio/awaitable.hpp>
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// What the subcommands that inspect and steer queues have in common.
+namespace taskwire::tools::admin {
+
+/// Parses the arguments, and returns the operands as names of queues: `count_min` of them, or with
+/// `allows_more` any greater number. Returns nothing if it has printed the help instead.
+/// *Errors*: throws usage_error.
+std::optional<std::vector<std::string>> parse_queues(const invocation& call,
+                                                     const command_table& table,
+                                                     shared_options& shared, std::size_t count_min,
+                                                     bool allows_more);
+
+/// The table of such a subcommand. It reads the worker's section of a configuration file.
+command_table make_table(std::string name, command_help help, std::vector<option> options,
+                         shared_options& shared);
+
+/// --retry, --failed-queue and --within.
+std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out);
+
+/// The exit statuses that they share, around their own.
+std::vector<help_row> with_usual_statuses(std::vector<help_row> own);
+
+/// One run: its broker, its console and its event loop.
+class session {
+  public:
+    session(const invocation& call, const shared_options& shared);
+
+    /// Returns the exit status of `work`, or that of its taskwire::error, which it reports.
+    /// `clean_up` then closes the connections.
+    int run(asio::awaitable<int> work, const std::function<void()>& clean_up = {});
+
+    const connect_options& broker() const { return broker_; }
+    const strand& executor() const { return strand_; }
+    reporter& log() { return console_.says; }
+    advice_context context(const std::string& queue) const;
+    /// Reports it, and returns its exit status.
+    int fail(const advice& what);
+    /// Reports the queues that are not available; returns the exit status.
+    int report_problems(const std::vector<status::queue_status>& queues);
+
+  private:
+    connect_options broker_;
+    console console_;
+    strand strand_;
+};
+
+/// Writes to stdout. Returns false if its reader has gone. *Errors*: throws std::system_error.
+bool print(std::string_view text);
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,16 @@
+#pragma once
+
+#include <broker/carrier.hpp>
+
+#include <string>
+
+/// Whether a queue is paused, as the broker stores it; see pause_marker_of().
+/// *Errors*: these throw taskwire::error.
+namespace taskwire::tools {
+
+/// The broker logs a "no" as an error.
+asio::awaitable<bool> read_pause(carrier& by, std::string queue);
+
+asio::awaitable<void> write_pause(carrier& by, std::string queue, bool is_paused);
+
+} // namespace taskwire::tools

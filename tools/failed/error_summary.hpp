@@ -1,0 +1,29 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools::failed {
+
+/// Counts failed tasks by their errors. Errors that differ only in numbers, paths, addresses or
+/// quoted words have one cause. Its memory is bounded.
+class error_summary {
+  public:
+    void add(std::string_view error);
+    /// A table of the most frequent causes, cut to `width_max` columns unless that is 0.
+    std::string render(std::size_t width_max) const;
+
+  private:
+    struct cause {
+        std::uint64_t count = 0;
+        std::string text; // the error while all are equal; else their pattern
+    };
+
+    std::map<std::string, cause> causes_; // by pattern
+    std::uint64_t count_ = 0;
+};
+
+} // namespace taskwire::tools::failed

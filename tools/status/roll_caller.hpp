@@ -1,0 +1,52 @@
+#pragma once
+
+#include <io/wake_up.hpp>
+#include <task_format/roll_call.hpp>
+
+#include <taskwire/connection.hpp>
+#include <taskwire/rpc_client.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::status {
+
+/// The roll call of one queue.
+struct roll_call {
+    std::string address;            // the queue from which its workers take questions
+    std::size_t listener_count = 0; // its consumers
+    std::optional<bool> is_paused = {};
+
+    std::vector<worker_report> answers = {};
+    std::optional<error> refusal = {}; // why the questions could not be sent
+};
+
+/// Asks workers, on a connection of its own, because an alarm blocks one that publishes.
+/// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
+class roll_caller {
+  public:
+    roll_caller(const strand& executor, connect_options to);
+
+    /// Returns when all listeners have answered, or after `time_max`.
+    asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
+    /// For good, and without waiting.
+    void close();
+
+  private:
+    asio::awaitable<void> open();
+    void send_questions(roll_call& call, std::chrono::milliseconds time_max);
+
+    strand strand_;
+    connect_options to_;
+    connection connection_;
+    rpc_client rpc_;
+    wake_up answered_;
+    std::size_t open_count_ = 0; // of questions
+    bool is_closed_ = false;
+};
+
+} // namespace taskwire::tools::status

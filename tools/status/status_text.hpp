@@ -1,0 +1,36 @@
+#pragma once
+
+#include <console/text_table.hpp>
+#include <status/queue_status.hpp>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// The output of `status`, as pure functions.
+namespace taskwire::tools::status {
+
+/// "?" if it is unknown.
+std::string spell_count(count number);
+
+/// The headings, and a row for each queue. A count that is only a lower bound ends in +.
+std::vector<text_row> queue_rows(const std::vector<queue_status>& queues);
+inline constexpr std::string_view queue_alignments = "<>>>>><";
+
+/// Below a line of headings; none if no worker has answered. With several queues, each names its
+/// own.
+std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
+
+/// Sentences about who has not answered, and why counts are unknown.
+std::vector<std::string> remarks_on(const queue_status& of);
+
+std::string render_text(const std::vector<queue_status>& queues);
+
+/// One line.
+std::string render_json(const queue_status& of);
+
+/// "1 task", "2 tasks"
+std::string count_of(std::uint64_t number, std::string_view noun);
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,203 @@
+#include <status/top_view.hpp>
+
+#include <status/status_text.hpp>
+#include <units/duration.hpp>
+#include <units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <functional>
+#include <span>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+constexpr std::size_t chart_height_max = 10;
+constexpr std::size_t chart_gap = 3;
+
+/// The parameters of a "select graphic rendition" sequence.
+namespace style {
+constexpr std::string_view plain;
+constexpr std::string_view heading = "1";
+constexpr std::string_view faint = "2";
+constexpr std::string_view alert = "33";
+constexpr std::string_view depth = "36";
+constexpr std::string_view throughput = "32";
+} // namespace style
+
+/// The lines of a screen. What does not fit is left out.
+class canvas {
+  public:
+    canvas(screen_size size, bool has_color) : size_(size), has_color_(has_color) {}
+
+    std::size_t width() const { return size_.width; }
+    std::size_t room() const { return size_.height - lines_.size(); }
+
+    std::string painted(std::string text, std::string_view how, std::size_t width_max) const {
+        cut_to_width(text, width_max);
+        return has_color_ && !how.empty() ? fmt::format("\x1b[{}m{}\x1b[0m", how, text) : text;
+    }
+    void add_painted(std::string line) {
+        if (room() > 0)
+            lines_.push_back(std::move(line));
+    }
+    void add(std::string text = {}, std::string_view how = style::plain) {
+        add_painted(painted(std::move(text), how, size_.width));
+    }
+    /// After a blank line. The first line is the headings.
+    void add_table(std::vector<std::string> lines, std::size_t height_max) {
+        constexpr std::size_t useful_height = 3;
+        height_max = std::min(height_max, room());
+        if (lines.size() < 2 || height_max < useful_height)
+            return;
+        if (lines.size() >= height_max) {
+            const std::size_t hidden = lines.size() + 2 - height_max;
+            lines.resize(height_max - 1);
+            lines.back() = fmt::format("… and {} more", hidden);
+        }
+        add();
+        for (const std::string& each : lines)
+            add(each, &each == &lines.front() ? style::heading : style::plain);
+    }
+    std::vector<std::string> take() { return std::move(lines_); }
+
+  private:
+    screen_size size_;
+    bool has_color_;
+    std::vector<std::string> lines_;
+};
+
+std::string spell_rate(std::optional<double> per_s) {
+    return per_s ? format_rate(*per_s) : "?";
+}
+
+std::string spell_time_left(const trend& of) {
+    const auto left = of.time_until_empty();
+    return left ? format_duration(*left) : "-";
+}
+
+/// The rows of `status`, with rates in place of the number of workers, which are listed below.
+std::vector<std::string> queue_lines(const top_state& state) {
+    constexpr std::ptrdiff_t workers_column = 5;
+    std::vector<text_row> rows = queue_rows(state.queues);
+    for (std::size_t at = 0; at < rows.size(); ++at) {
+        const trend* const of = at == 0 ? nullptr : &state.trends[at - 1];
+        const text_row rates = of == nullptr
+                                   ? text_row{"IN", "OUT", "EMPTY IN"}
+                                   : text_row{spell_rate(of->rate_in()), spell_rate(of->rate_out()),
+                                              spell_time_left(*of)};
+        rows[at].insert(rows[at].erase(rows[at].begin() + workers_column), rates.begin(),
+                        rates.end());
+    }
+    return align_rows(rows, "<>>>>>>><");
+}
+
+std::vector<std::string> task_lines(const std::vector<queue_status>& queues) {
+    std::vector<std::pair<std::chrono::milliseconds, text_row>> tasks;
+    for (const queue_status& each : queues)
+        for (const worker_report& worker : each.workers)
+            for (const worker_report::running_task& task : worker.oldest_tasks)
+                tasks.emplace_back(task.age, text_row{format_duration(task.age), each.queue,
+                                                      fmt::format("{}:{}", worker.host, worker.pid),
+                                                      task.id});
+    std::ranges::sort(tasks, std::greater{});
+    std::vector<text_row> rows{{"AGE", "QUEUE", "WORKER", "RUNNING TASK"}};
+    for (auto& [age, row] : tasks)
+        rows.push_back(std::move(row));
+    return align_rows(rows, "><<<");
+}
+
+/// Bars for the last `size.width` values, the oldest at the left. An unknown value leaves a gap.
+struct chart {
+    double top = 0;
+    std::vector<std::string> lines;
+
+    chart(const std::vector<std::optional<double>>& all, screen_size size) {
+        static constexpr std::array bars{" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+        constexpr long steps = bars.size() - 1;
+        const auto values = std::span(all).last(std::min(all.size(), size.width));
+        for (const std::optional<double> each : values)
+            top = std::max(top, each.value_or(0));
+        const auto height = static_cast<long>(size.height);
+        const double scale = top > 0 ? static_cast<double>(steps * height) / top : 0;
+        for (long row = height - 1; row >= 0; --row) {
+            std::string& line = lines.emplace_back();
+            for (const std::optional<double> each : values) {
+                const long level = each ? std::max(std::lround(*each * scale), 1L) : 0;
+                line += bars[static_cast<std::size_t>(std::clamp(level - row * steps, 0L, steps))];
+            }
+        }
+    }
+};
+
+void add_charts(canvas& to, const std::string& queue, const trend& of, std::size_t height) {
+    const std::size_t width = (to.width() - chart_gap) / 2;
+    const chart depth(of.depths(), {width, height});
+    const chart throughput(of.throughputs(), {width, height});
+    const auto add_pair = [&](const std::string& left, std::string_view left_style,
+                              const std::string& right, std::string_view right_style) {
+        to.add_painted(to.painted(fmt::format("{:{}}", left, width), left_style, width) +
+                       std::string(chart_gap, ' ') + to.painted(right, right_style, width));
+    };
+    to.add();
+    add_pair(
+        fmt::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
+        style::faint, fmt::format("{}: finished, up to {}", queue, format_rate(throughput.top)),
+        style::faint);
+    for (std::size_t row = 0; row < height; ++row)
+        add_pair(depth.lines[row], style::depth, throughput.lines[row], style::throughput);
+}
+
+} // namespace
+
+std::vector<std::string> render_screen(const top_state& state, screen_size size, bool has_color) {
+    constexpr std::size_t chart_width_min = 30;
+    constexpr std::size_t chart_head_height = 2;
+    canvas screen(size, has_color);
+    screen.add(fmt::format("taskwire top   {}   {}   q quits", state.broker, state.time),
+               style::faint);
+    if (!state.outage.empty())
+        screen.add(state.outage + "; trying again", style::alert);
+    screen.add_table(queue_lines(state), screen.room());
+    for (const queue_status& each : state.queues) {
+        if (each.problem)
+            screen.add(each.problem->problem, style::alert);
+        for (const std::string& remark : remarks_on(each))
+            screen.add(remark, style::faint);
+    }
+    // The charts get up to half of the rest.
+    const std::size_t share = screen.room() / 2 / std::max<std::size_t>(state.queues.size(), 1);
+    if (share > chart_head_height && size.width >= chart_width_min)
+        for (std::size_t at = 0; at < state.queues.size(); ++at)
+            add_charts(screen, state.queues[at].queue, state.trends[at],
+                       std::min(share - chart_head_height, chart_height_max));
+    const std::vector<std::string> tasks = task_lines(state.queues);
+    const std::size_t task_height =
+        tasks.size() > 1 ? std::min(tasks.size() + 1, screen.room() / 2) : 0;
+    screen.add_table(worker_lines(state.queues), screen.room() - task_height);
+    screen.add_table(tasks, screen.room());
+    return screen.take();
+}
+
+std::string render_plain(const top_state& state) {
+    if (!state.outage.empty())
+        return fmt::format("{} {}\n", state.time, state.outage);
+    const std::vector<text_row> rows = queue_rows(state.queues);
+    std::string result;
+    for (std::size_t at = 0; at < state.queues.size(); ++at) {
+        const text_row& cells = rows[at + 1];
+        const trend& of = state.trends[at];
+        result += fmt::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
+                              "in {}, out {}, empty in {}\n",
+                              state.time, cells[0], cells[6], cells[1], cells[2], cells[3],
+                              cells[4], cells[5], spell_rate(of.rate_in()),
+                              spell_rate(of.rate_out()), spell_time_left(of));
+    }
+    return result;
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,131 @@
+#include <task_format/roll_call.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <algorithm>
+
+namespace taskwire::tools {
+
+namespace {
+
+constexpr std::size_t roll_call_size_max = std::size_t{128} << 10U;
+constexpr std::size_t reported_text_size_max = 255;
+constexpr std::size_t reported_delay_count_max = 32;
+constexpr std::uint64_t reported_number_max = std::uint64_t{1} << 40U; // sums cannot overflow
+/// Auto-delete does not act on a queue whose consumers were lost in a broker crash.
+constexpr std::int64_t unused_roll_call_ms = 60'000;
+
+nlohmann::json parse_object(std::string_view text) {
+    constexpr int depth_max = 4;
+    const auto is_shallow = [](int depth, auto /*event*/, const auto& /*parsed*/) {
+        return depth <= depth_max;
+    };
+    const nlohmann::json parsed =
+        text.size() > roll_call_size_max ? nullptr : nlohmann::json::parse(text, is_shallow, false);
+    return parsed.is_object() ? parsed : nlohmann::json::object();
+}
+
+/// Null if it is missing.
+const nlohmann::json& member_of(const nlohmann::json& object, const char* name) {
+    static const nlohmann::json missing;
+    const auto found = object.find(name);
+    return found == object.end() ? missing : *found;
+}
+
+std::uint64_t bounded_number(const nlohmann::json& value) {
+    return value.is_number_unsigned() ? std::min(value.get<std::uint64_t>(), reported_number_max)
+                                      : 0;
+}
+
+std::string bounded_text(const nlohmann::json& value) {
+    return value.is_string() ? printable(value.get<std::string>().substr(0, reported_text_size_max))
+                             : "";
+}
+
+} // namespace
+
+std::string roll_call_queue_of(const std::string& queue) {
+    return queue + ".roll-call";
+}
+
+planned_queue plan_roll_call_queue(const std::string& queue) {
+    table arguments;
+    arguments.append("x-queue-type", "classic");
+    arguments.append("x-expires", unused_roll_call_ms);
+    return {roll_call_queue_of(queue), std::move(arguments)};
+}
+
+std::string pause_marker_of(const std::string& queue) {
+    return queue + ".paused";
+}
+
+std::string make_question(std::optional<bool> is_paused) {
+    return is_paused ? nlohmann::json{{"paused", *is_paused}}.dump() : "{}";
+}
+
+std::optional<bool> pause_in_question(std::string_view question) {
+    const nlohmann::json parsed = parse_object(question);
+    const nlohmann::json& value = member_of(parsed, "paused");
+    return value.is_boolean() ? std::optional(value.get<bool>()) : std::nullopt;
+}
+
+nlohmann::ordered_json to_json(const worker_report& report) {
+    using object = nlohmann::ordered_json;
+    object tasks = object::array();
+    for (const worker_report::running_task& each : report.oldest_tasks)
+        tasks.push_back({{"id", each.id}, {"age_ms", each.age.count()}});
+    object delays = object::array();
+    for (const std::chrono::milliseconds each : report.retry_delays)
+        delays.push_back(each.count());
+    return {{"id", report.id},
+            {"host", report.host},
+            {"pid", report.pid},
+            {"version", report.version},
+            {"slots", report.slots},
+            {"busy", report.busy},
+            {"not_ready", report.not_ready.empty() ? object() : object(report.not_ready)},
+            {"consumers", report.consumers},
+            {"running", report.running},
+            {"prefetched", report.prefetched},
+            {"done", report.done},
+            {"retried", report.retried},
+            {"failed", report.failed},
+            {"paused", report.is_paused},
+            {"queue_unavailable", report.is_queue_unavailable},
+            {"oldest_tasks", std::move(tasks)},
+            {"retry_delays_ms", std::move(delays)}};
+}
+
+std::optional<worker_report> parse_report(std::string_view answer) {
+    const nlohmann::json all = parse_object(answer);
+    const auto text = [&all](const char* name) { return bounded_text(member_of(all, name)); };
+    const auto number = [&all](const char* name) { return bounded_number(member_of(all, name)); };
+    worker_report result{.id = text("id"),
+                         .host = text("host"),
+                         .pid = number("pid"),
+                         .version = text("version"),
+                         .slots = number("slots"),
+                         .busy = number("busy"),
+                         .not_ready = text("not_ready"),
+                         .consumers = number("consumers"),
+                         .running = number("running"),
+                         .prefetched = number("prefetched"),
+                         .done = number("done"),
+                         .retried = number("retried"),
+                         .failed = number("failed"),
+                         .is_paused = member_of(all, "paused") == true,
+                         .is_queue_unavailable = member_of(all, "queue_unavailable") == true};
+    if (result.id.empty())
+        return std::nullopt;
+    for (const nlohmann::json& each : member_of(all, "oldest_tasks"))
+        if (result.oldest_tasks.size() < worker_report::task_count_max)
+            result.oldest_tasks.push_back(
+                {bounded_text(member_of(each, "id")),
+                 std::chrono::milliseconds(bounded_number(member_of(each, "age_ms")))});
+    for (const nlohmann::json& each : member_of(all, "retry_delays_ms"))
+        if (result.retry_delays.size() < reported_delay_count_max && bounded_number(each) > 0)
+            result.retry_delays.emplace_back(bounded_number(each));
+    return result;
+}
+
+} // namespace taskwire::tools

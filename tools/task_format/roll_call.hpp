@@ -1,0 +1,66 @@
+#pragma once
+
+#include <task_format/queue_plan.hpp>
+
+#include <nlohmann/json.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// How `status` asks the workers of a queue, and what they answer. Tools of different releases meet
+/// here, so fields may be added, but none changes. docs/task-format.md describes the exchange.
+namespace taskwire::tools {
+
+/// All workers of `queue` consume from this one, and get its questions in turn.
+std::string roll_call_queue_of(const std::string& queue);
+/// *Errors*: throws queue_name_error.
+planned_queue plan_roll_call_queue(const std::string& queue);
+
+/// The queue is paused while an exchange of this name exists. Unlike a queue, an exchange is on
+/// every node, and no policy or queue limit applies to it.
+std::string pause_marker_of(const std::string& queue);
+
+/// `is_paused`: as the asker has found it. A worker that disagrees checks the marker first.
+std::string make_question(std::optional<bool> is_paused);
+std::optional<bool> pause_in_question(std::string_view question);
+
+/// One worker, with its counts for one queue. It has no bodies, commands or URLs.
+struct worker_report {
+    static constexpr std::size_t task_count_max = 50;
+
+    struct running_task {
+        std::string id;
+        std::chrono::milliseconds age{0};
+    };
+
+    std::string id = {}; // random, and different for each process
+    std::string host = {};
+    std::uint64_t pid = 0;
+    std::string version = {};
+    std::uint64_t slots = 0;
+    std::uint64_t busy = 0;     // slots, with tasks of any queue
+    std::string not_ready = {}; // why; "" if it is ready
+    std::uint64_t consumers = 0;
+    std::uint64_t running = 0;
+    std::uint64_t prefetched = 0; // held, but not started
+    std::uint64_t done = 0;
+    std::uint64_t retried = 0;
+    std::uint64_t failed = 0;
+    bool is_paused = false;
+    bool is_queue_unavailable = false;
+    std::vector<running_task> oldest_tasks = {}; // oldest first
+    std::vector<std::chrono::milliseconds> retry_delays = {};
+};
+
+nlohmann::ordered_json to_json(const worker_report& report);
+
+/// Anybody can answer, so this makes all texts short and printable, and bounds all numbers.
+/// Returns nothing if it is not a report.
+std::optional<worker_report> parse_report(std::string_view answer);
+
+} // namespace taskwire::tools
