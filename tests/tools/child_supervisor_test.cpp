@@ -42,7 +42,9 @@ struct supervised {
     }
     std::string start() { return call(&child_supervisor::start_run); }
     std::string answer() { return call(&child_supervisor::on_answer, true); }
-    std::string exit(bool has_read) { return call(&child_supervisor::on_exit, has_read); }
+    std::string exit(bool has_read, bool is_success = false) {
+        return call(&child_supervisor::on_exit, has_read, is_success);
+    }
     void read_after(std::chrono::milliseconds time) {
         REQUIRE(after(time) == "check");
         call(&child_supervisor::on_request_checked, request_state::read);
@@ -85,6 +87,14 @@ TEST_CASE(
     CHECK(slot.exit(true) == "fail_start");
     CHECK(slot.failed_start.fault == child_fault::start_timed_out);
     CHECK(slot.failed_start.ends_run);
+}
+
+TEST_CASE("a child that exits with status 0 while it is idle is started by the next run") {
+    supervised slot;
+    CHECK(slot.exit(false, true).empty());
+    CHECK(slot.child.deadline() == never);
+    CHECK(slot.start() == "spawn send");
+    CHECK(slot.exit(false, true) == "fail_start");
 }
 
 TEST_CASE("failed starts back off, and end the worker sooner if no child has ever worked") {

@@ -84,10 +84,10 @@ class Protocol(StayOpenCase):
         self.given(b"task")
         out, err = self.serve("--retry", "1h", "--jsonl", *python(
             'task = json.loads(line); print(time.time()); '
-            'print("task-done", task["ticket"], 0 if "headers" in task else "75 2500ms busy", flush=True)'))
+            'print("task-done", task["ticket"], 0 if "headers" in task else "75 2.5s, busy", flush=True)'))
         first, second = map(float, out.split())
         self.assertGreaterEqual(second - first, 2.5)
-        self.assertIn("exit status 75: 2500ms busy; attempt 2 in 2.5s", err)
+        self.assertIn("exit status 75: 2.5s, busy; attempt 2 in 2.5s", err)
 
     def test_output_belongs_to_its_task(self):
         for name in "ab":
@@ -138,6 +138,22 @@ class Lifetime(StayOpenCase):
             self.given(*[b"task"] * 6)
             pids = self.serve(*limit, *python(work + report, "kept = []"))[0].split()
             self.assertEqual([pids.count(each) for each in pids], [2] * 6, limit)
+
+    def test_memory_that_a_child_shares_with_its_processes_counts_once(self):
+        self.given(b"a", b"b")
+        out, err = self.serve("--child-max-memory", "150M", *python(
+            'print(os.getpid(), "task-done", line.split()[0], 0, flush=True); time.sleep(0.3)',
+            before='import multiprocessing; model = b"x" * 50_000_000; pool = multiprocessing.Pool(3)'))
+        self.assertEqual(len(set(out.split())), 1, err)
+
+    def test_the_drain_timeout_ends_a_child_that_ignores_the_end_of_stdin(self):
+        self.given(b"task")
+        worker = self.launch("--drain-timeout", "100ms", "--kill-after", "1h", "--shell",
+                             loop(f"echo ran; {DONE}")[1] + "; sleep 3600")
+        worker.stdout.readline()
+        self.until_count(0)
+        worker.terminate()
+        worker.communicate(timeout=30)
 
     def test_usr2_loads_new_code_after_the_running_task(self):
         gate = Gate(self.folder.name)
@@ -221,7 +237,7 @@ class Misbehaviour(StayOpenCase):
         self.fails("^exit status 0 without an answer: .*did not flush", "cat")
 
     def test_a_wrong_ticket(self):
-        self.fails("without an answer: .*with the ticket of the request", *loop('echo "task-done x$ticket 0"'))
+        self.fails("without an answer: .*with the request's ticket", *loop('echo "task-done x$ticket 0"'))
 
     def test_an_exit_without_an_answer(self):
         self.fails("^exit status 0 without an answer: bye$", *loop("echo bye >&2; exit 0"))

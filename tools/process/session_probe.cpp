@@ -50,6 +50,25 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
     return is_blocked ? thread_state::blocked : thread_state::active;
 }
 
+std::uint64_t own_resident_size_of(pid_t process) {
+    std::istringstream fields(read_proc_file(fmt::format("/proc/{}/statm", process)));
+    std::uint64_t mapped = 0;
+    std::uint64_t resident = 0;
+    fields >> mapped >> resident;
+    return resident * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+/// A shared page counts in equal parts for the processes that share it. 0 if that is unknown.
+std::uint64_t proportional_size_of(pid_t process) {
+    constexpr std::string_view label = "\nPss:";
+    const std::string text = read_proc_file(fmt::format("/proc/{}/smaps_rollup", process));
+    const std::size_t at = text.find(label);
+    std::uint64_t size_kib = 0;
+    if (at != std::string::npos)
+        std::istringstream(text.substr(at + label.size())) >> size_kib;
+    return size_kib << 10U;
+}
+
 } // namespace
 
 std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
@@ -75,15 +94,13 @@ std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
 }
 
 std::uint64_t resident_size_of(pid_t session) {
-    std::uint64_t page_count = 0;
-    for (const pid_t member : members_of(session)) {
-        std::istringstream fields(read_proc_file(fmt::format("/proc/{}/statm", member)));
-        std::uint64_t mapped = 0;
-        std::uint64_t resident = 0;
-        if (fields >> mapped >> resident)
-            page_count += resident;
+    const auto members = members_of(session);
+    std::uint64_t size = 0;
+    for (const pid_t member : members) {
+        const std::uint64_t share = members.size() > 1 ? proportional_size_of(member) : 0;
+        size += share > 0 ? share : own_resident_size_of(member);
     }
-    return page_count * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+    return size;
 }
 
 } // namespace taskwire::tools

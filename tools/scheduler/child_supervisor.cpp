@@ -152,10 +152,11 @@ void child_supervisor::on_output_closed(time_point now) {
     update(now);
 }
 
-void child_supervisor::on_exit(bool has_read_request, time_point now) {
+void child_supervisor::on_exit(bool has_read_request, bool is_success, time_point now) {
     if (!child_)
         return;
-    const child_state child = *std::exchange(child_, std::nullopt);
+    const child_state child = *child_;
+    child_.reset();
     const child_fault fault = child.is_terminated ? child.fault : child_fault::exited;
     const run_stage stage = run_ ? run_->stage : run_stage::queued;
     const bool is_offered = stage != run_stage::queued;
@@ -169,6 +170,8 @@ void child_supervisor::on_exit(bool has_read_request, time_point now) {
         (!is_offered && (is_draining_ || now - child.started_at >= start_time_max));
     if (is_read || (is_offered && fault == child_fault::aborted))
         end_run(fault, now);
+    else if (!has_left_in_order && !is_offered && is_success && !child.is_terminated)
+        restart_at_ = never; // it exits when it is idle, so the next run starts it
     else if (!has_left_in_order || fault == child_fault::start_timed_out)
         fail_start(fault, now);
     else if (run_)
@@ -217,7 +220,7 @@ void child_supervisor::terminate(child_state& child, child_fault fault) {
         return;
     }
     child.fault = fault;
-    actions_.emplace_back(child_action::terminate{});
+    actions_.emplace_back(child_action::terminate{fault == child_fault::exited});
 }
 
 void child_supervisor::end_run(std::optional<child_fault> fault, time_point now) {

@@ -49,7 +49,9 @@ struct check_deadlock {};
 struct close_input {
     bool breaks_deadlock = false;
 };
-struct terminate {};
+struct terminate {
+    bool has_ignored_end_of_input = false;
+};
 /// The run has ended, with the child's answer unless there is a fault.
 struct end_run {
     std::optional<child_fault> fault = {};
@@ -110,10 +112,12 @@ class child_supervisor {
     void on_request_checked(request_state request, time_point now);
     void on_deadlock_checked(bool is_deadlocked, time_point now);
     void on_output_closed(time_point now);
-    void on_exit(bool has_read_request, time_point now);
+    /// `is_success`: with exit status 0.
+    void on_exit(bool has_read_request, bool is_success, time_point now);
     void on_deadline(time_point now);
 
     bool has_child() const { return child_.has_value(); }
+    bool has_answered() const { return child_ && child_->answer_count > 0; }
 
   private:
     struct child_state {

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -20,10 +22,18 @@ constexpr std::size_t shown_answer_size_max = 60;
 /// The first word of the message, if it is a time with a unit: a plain number may be an HTTP
 /// status.
 std::optional<std::chrono::milliseconds> requested_delay(std::string_view message) {
-    const std::string_view word = message.substr(0, message.find_first_of(" \t"));
-    std::chrono::milliseconds delay{0};
-    const bool has_unit = word.find_first_not_of("0123456789") != std::string_view::npos;
-    return has_unit && parse_duration(word, delay).empty() ? std::optional(delay) : std::nullopt;
+    const std::string word(message.substr(0, message.find_first_of(" \t,:;")));
+    const std::size_t unit_at = word.find_first_not_of("0123456789.");
+    std::chrono::milliseconds time{0};
+    if (unit_at == 0 || unit_at == std::string::npos)
+        return std::nullopt;
+    if (parse_duration(word, time).empty())
+        return time;
+    if (!parse_duration("1" + word.substr(unit_at), time).empty())
+        return std::nullopt;
+    const auto scaled = time * std::strtod(word.c_str(), nullptr); // as in 1.5s
+    return std::chrono::ceil<std::chrono::milliseconds>(
+        std::min<decltype(time * 1.0)>(scaled, duration_max));
 }
 
 std::string with_last_line(const std::string& problem, const child_result& end) {
@@ -110,7 +120,7 @@ std::string explain_failed_start(child_fault fault, const child_result& end,
                            spell_duration(options.start_timeout));
     default:
         if (end.how == ending::could_not_execute || end.how == ending::could_not_start)
-            return describe(end);
+            return fmt::format("'{}': {}", options.command.front(), describe(end));
         return with_last_line(
             fmt::format("the child ended with {} before it read a request", describe(end)), end);
     }
@@ -118,7 +128,7 @@ std::string explain_failed_start(child_fault fault, const child_result& end,
 
 std::string diagnose(const pipe_reader& reader) {
     constexpr std::string_view answering =
-        "print 'task-done TICKET STATUS' with the ticket of the request, and flush stdout";
+        "print 'task-done TICKET STATUS' on stdout with the request's ticket, and flush it";
     if (reader.is_leader) {
         return fmt::format("the child is waiting for input again without having answered, so it "
                            "probably did not flush; {}",

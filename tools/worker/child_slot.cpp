@@ -14,6 +14,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -25,8 +26,9 @@ namespace child_action = scheduling::child_action;
 
 namespace {
 
-/// Measuring a child's memory costs more than a short task.
+/// Measuring a child's memory costs more than a short task, and more for a large child.
 constexpr std::chrono::milliseconds size_check_interval{10};
+constexpr int size_check_cost_factor = 20;
 /// Checks in a row, over some seconds, that find a child reading stdin although it may be working.
 constexpr unsigned suspicious_reading_count = 4;
 constexpr std::size_t kept_request_size_max = std::size_t{1} << 20U;
@@ -214,6 +216,16 @@ void child_slot::execute(child_action::close_input request) {
     input_.close();
 }
 
+void child_slot::execute(child_action::terminate request) {
+    if (request.has_ignored_end_of_input) {
+        context_.log.warning_once(
+            fmt::format("a child did not exit within --kill-after ({}) of the end of its stdin; "
+                        "terminating it",
+                        spell_duration(context_.options.kill_after)));
+    }
+    child_.terminate();
+}
+
 // --- what the child does
 
 void child_slot::on_stdout(const answer_scanner::result& scanned) {
@@ -232,10 +244,13 @@ void child_slot::on_stdout(const answer_scanner::result& scanned) {
 
 bool child_slot::is_too_large() {
     const std::optional<std::uint64_t> size_max = context_.options.child_size_max;
-    if (!size_max || !child_.running() || clock::now() < size_checked_at_ + size_check_interval)
+    if (!size_max || !child_.running() || clock::now() < size_check_at_)
         return false;
+    const clock::time_point start = clock::now();
     const std::uint64_t size = resident_size_of(child_.pid());
-    size_checked_at_ = clock::now();
+    size_check_at_ =
+        start + std::max<clock::duration>(size_check_interval,
+                                          (clock::now() - start) * size_check_cost_factor);
     if (size > *size_max) {
         context_.log.info(fmt::format("slot {}: the child uses {}, more than --child-max-memory; "
                                       "replacing it",
@@ -251,12 +266,17 @@ void child_slot::on_child_end(const child_result& result) {
     const bool has_read_request = input_.is_request_read();
     input_.close();
     is_stdout_paused_ = false;
+    const bool has_exited = child_end_.how == ending::exited;
     if (!run_ || !run_->is_sent) {
         end_output();
-        context_.log.detail(
-            fmt::format("slot {}: the child ended with {}", number_ + 1, describe(child_end_)));
+        const std::string text =
+            fmt::format("slot {}: the child ended with {}", number_ + 1, describe(child_end_));
+        if (has_exited && child_end_.exit_code != 0 && supervisor_.has_answered())
+            context_.log.warning(text);
+        else
+            context_.log.detail(text);
     }
-    call(&child_supervisor::on_exit, has_read_request);
+    call(&child_supervisor::on_exit, has_read_request, has_exited && child_end_.exit_code == 0);
     shared_.on_child_exit();
 }
 

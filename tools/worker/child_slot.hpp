@@ -74,7 +74,7 @@ class child_slot {
     void execute(scheduling::child_action::check_request);
     void execute(scheduling::child_action::check_deadlock);
     void execute(scheduling::child_action::close_input request);
-    void execute(scheduling::child_action::terminate) { child_.terminate(); }
+    void execute(scheduling::child_action::terminate request);
     void execute(const scheduling::child_action::end_run& request);
     void execute(const scheduling::child_action::fail_start& request);
 
@@ -104,7 +104,7 @@ class child_slot {
     std::shared_ptr<task_output> output_; // opened by its first byte, because most runs have none
     output_tail stderr_tail_;             // since the last request
     std::string request_;                 // kept for its capacity
-    clock::time_point size_checked_at_ = {};
+    clock::time_point size_check_at_ = {};
     bool is_stdout_paused_ = false;
     bool is_executing_ = false;
 };

@@ -98,7 +98,8 @@ void long_lived_child::read() {
 void long_lived_child::exit() {
     ++exit_count_;
     is_alive_ = is_reading_ = false;
-    supervisor_.on_exit(std::exchange(has_request_, false) && has_read_, self_.now());
+    supervisor_.on_exit(std::exchange(has_request_, false) && has_read_, exit_count_ % 4 == 0,
+                        self_.now());
     carry_out();
 }
 
