@@ -205,7 +205,7 @@ class Hostile(unittest.TestCase):
             return method(channel, DECLARE_OK, short(b"q") + struct.pack(">II", ready, 1))
 
         server = Server({CONSUME: consume, DECLARE: declared})
-        self.judge(Ending([WORKER, "--exit-when-empty", "q", "--", "true"], server), 0)
+        self.judge(Ending([WORKER, "--no-roll-call", "--exit-when-empty", "q", "--", "true"], server), 0)
         self.assertEqual(len(consumers), 1)
 
     def test_bombs_for_the_worker(self):
@@ -234,7 +234,8 @@ class Hostile(unittest.TestCase):
             yield SAID[CONSUME](channel)
             for tag in range(1, 1_000_001, 1_000):
                 yield b"".join(delivery(channel, each, b"x" * 100) for each in range(tag, tag + 1_000))
-        ending = self.judge(Ending([WORKER, "q", "--", "sleep", "60"], Server({CONSUME: flood})), 69)
+        command = [WORKER, "--no-roll-call", "q", "--", "sleep", "60"]
+        ending = self.judge(Ending(command, Server({CONSUME: flood})), 69)
         self.assertIn("the peer delivers but does not read acknowledgements", ending.errors)
 
 

@@ -63,7 +63,7 @@ class Probes(HealthCase):
         worker = self.watched()
         self.gate.await_begun()
         self.channel.queue_delete(self.queue)
-        self.notices("a deleted queue", "ending")
+        self.notices("a deleted queue", "shutting down")
         self.assertEqual(self.check("/live")[0], 0)
         self.gate.let_go()
         self.finish(worker, 78)

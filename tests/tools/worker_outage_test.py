@@ -5,6 +5,7 @@ Usage: worker_outage_test.py PRODUCER WORKER BROKER_SH FAULT_PROXY
 It has brokers of its own, because it kills one.
 """
 import signal
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -308,7 +309,7 @@ class Outages(OwnBrokerCase):
         process, gate = self.begun(message_id="m-1")
         self.go()
         process.send_signal(signal.SIGTERM)
-        self.until_said("TERM: no more tasks")
+        self.until_said("TERM: shutting down")
         gate.let_go()
         self.assertEqual(self.ended(process, expect=75), b"ran\n")
         self.assertIn("task m-1 is done, but its channel has closed", self.said())
@@ -321,7 +322,8 @@ class Outages(OwnBrokerCase):
         for _ in range(3):
             self.go()
             self.until_back()
-        self.until_count(0)
+        status = [worker_support.WORKER.removesuffix("-worker"), "status", "--url", self.node.url, "--json", self.queue]
+        until(lambda: b'"ready":0,"running":0,"prefetched":0' in subprocess.check_output(status), "the last body")
         out = self.drained(process)
         self.assertEqual({int(line) for line in out.split()}, set(range(1000)))
         self.assertEqual(self.count(), 0)

@@ -79,7 +79,7 @@ class Topology(WorkerCase):
                                    arguments=self.rung_arguments(5_000))
         # Its tasks may wait for the missing queue, and then no count shows them.
         _, err = self.topology("--prune", "--yes", "--settle", "10ms", expect=75)
-        self.assertIn(f"there is no queue '{self.queue}'", err)
+        self.assertIn(f"queue '{self.queue}' does not exist", err)
         self.given(b"task")
         _, err = self.topology("--prune", "--yes", "--settle", "10ms", expect=75)
         self.assertIn("holds tasks", err)

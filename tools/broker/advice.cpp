@@ -151,6 +151,8 @@ std::string_view refused_right(std::string_view words, method_id method) {
             return right;
     if (method == spec::queue::bind::id) // rabbit_channel.erl, binding_action
         return contains(words, "access to queue '") ? "write" : "read";
+    if (method == spec::exchange::declare::id || method == spec::exchange::delete_::id)
+        return "configure";
     if (contains(words, "exchange '"))
         return "write";
     return method == spec::queue::declare::id ? "configure" : "read";

@@ -34,6 +34,19 @@ asio::awaitable<carrier::turn> carrier::take_turn(bool alone) {
     co_return turn(*this, alone);
 }
 
+/// The broker's "no" to a question closes the channel, so none may come between opening and use.
+asio::awaitable<carrier::turn> carrier::take_turn_to_publish() {
+    {
+        turn shared = co_await take_turn(false);
+        if (is_open())
+            co_return shared;
+    }
+    const turn alone = co_await take_turn(true);
+    co_await open_if_closed();
+    ++publishing_count_;
+    co_return turn(*this, false);
+}
+
 void carrier::end_turn(bool was_alone) {
     --(was_alone ? asking_count_ : publishing_count_);
     is_alone_ = false;
@@ -97,13 +110,7 @@ asio::awaitable<publish_outcome> carrier::publish(std::string_view queue, const 
 asio::awaitable<publish_outcome> carrier::publish(std::string_view queue,
                                                   spec::basic::properties properties,
                                                   std::string_view body) {
-    if (!is_open()) {
-        const turn alone = co_await take_turn(true);
-        co_await open_if_closed();
-    }
-    const turn shared = co_await take_turn(false);
-    if (!publisher_) // others have lost it meanwhile
-        throw error(failure{make_error_code(errc::channel_closed)});
+    const turn shared = co_await take_turn_to_publish();
     const publisher on = publisher_;
     const std::uint64_t used = generation_;
     const spec::basic::publish method = to_queue(queue);

@@ -108,6 +108,7 @@ class carrier {
     };
 
     asio::awaitable<turn> take_turn(bool alone);
+    asio::awaitable<turn> take_turn_to_publish();
     void end_turn(bool was_alone);
     bool is_open() const { return publisher_ && !*is_lost_; }
     connect_options next_connect_options();
