@@ -1,7 +1,6 @@
 #include <status/trend.hpp>
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 namespace taskwire::tools::status {
@@ -77,7 +76,8 @@ std::optional<std::chrono::seconds> trend::time_until_empty() const {
     const std::uint64_t ready = net < 0 ? samples_.back().ready.value_or(0) : 0;
     if (ready == 0)
         return std::nullopt;
-    return std::chrono::seconds(std::llround(std::ceil(static_cast<double>(ready) / -net)));
+    return std::chrono::ceil<std::chrono::seconds>(
+        std::chrono::duration<double>(static_cast<double>(ready) / -net));
 }
 
 std::vector<std::optional<double>> trend::depths() const {
