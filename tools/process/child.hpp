@@ -84,7 +84,7 @@ std::string explain_exec(const child_result& result);
 /// unless we terminated the child: then its whole session gets KILL. *Lifetimes*: the object may be
 /// destroyed at any time, also by the sink and by the done handler. That sends KILL to the session
 /// and returns at once; no handler is called any more. The executor collects the process later; if
-/// it no longer runs, the process stays a zombie until the program ends. *Thread safety*: none; the
+/// it has stopped, the process stays a zombie until the program ends. *Thread safety*: none; the
 /// executor must be a strand or belong to one thread, and all calls must come from it. SIGCHLD must
 /// not be ignored (start() ensures that); nobody else may wait for the child. *Errors*: the done
 /// handler gets all of them.

@@ -203,7 +203,7 @@ void child_supervisor::retire(child_state& child, time_point now) {
     child.terminate_at = std::min(child.terminate_at, now + limits_.exit_timeout);
 }
 
-/// The child can no longer take a request, or no longer answer one.
+/// For a child that has closed its stdin or its stdout.
 void child_supervisor::expect_exit(child_state& child, child_fault fault, time_point now) {
     const bool is_running = run_ && run_->stage == run_stage::read;
     if (child.terminate_at != never)
