@@ -8,12 +8,20 @@ target_link_libraries(taskwire_fuzz_support
     PUBLIC taskwire::proto Threads::Threads PRIVATE taskwire_build)
 target_include_directories(taskwire_fuzz_support PUBLIC ${PROJECT_SOURCE_DIR}/tests)
 
-foreach(name IN ITEMS table method frame_stream connection session uri http answer)
+# A test build has them as a library, unless it builds no tools.
+set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decoder.cpp
+    input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp input/csv_scanner.cpp
+    input/input_reader.cpp input/json_record_reader.cpp input/records.cpp)
+list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
+
+foreach(name IN ITEMS table method frame_stream connection session uri http answer records)
     set(sources ${name}.cpp)
     if(name STREQUAL "uri")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
     elseif(name STREQUAL "answer")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/tools/process/answer_scanner.cpp)
+    elseif(name STREQUAL "records" AND NOT TARGET taskwire_tools_input)
+        list(APPEND sources ${record_readers})
     endif()
     if(TASKWIRE_BUILD_FUZZ)
         add_executable(fuzz_${name} ${sources})
@@ -28,6 +36,11 @@ foreach(name IN ITEMS table method frame_stream connection session uri http answ
         set(target replay_${name})
     endif()
     target_link_libraries(${target} PRIVATE taskwire_fuzz_support taskwire_build)
+    if(name STREQUAL "records" AND TARGET taskwire_tools_input)
+        target_link_libraries(${target} PRIVATE taskwire_tools_input)
+    elseif(name STREQUAL "records")
+        target_compile_definitions(${target} PRIVATE FMT_HEADER_ONLY)
+    endif()
     target_include_directories(${target} PRIVATE
         ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)
 endforeach()

@@ -41,11 +41,11 @@ taskwire_add_room(units
     SOURCES duration.cpp number.cpp size.cpp time_point.cpp time_zone.cpp
     USES taskwire_fmt)
 taskwire_add_room(encoding
-    SOURCES base64.cpp json_text.cpp table_json.cpp
+    SOURCES base64.cpp json_text.cpp table_json.cpp text.cpp text_decoder.cpp
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 taskwire_add_room(task_format
     SOURCES delay.cpp message_builder.cpp message_copy.cpp message_id.cpp postponement.cpp
-        property_builder.cpp queue_plan.cpp roll_call.cpp task_copy.cpp task_line.cpp
+        property_builder.cpp queue_plan.cpp reply.cpp roll_call.cpp task_copy.cpp task_line.cpp
         task_parser.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
@@ -79,6 +79,11 @@ taskwire_add_room(cli
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
+taskwire_add_room(input
+    SOURCES csv_layout.cpp csv_reader.cpp csv_sample.cpp csv_scanner.cpp input_reader.cpp
+        json_object.cpp json_record_reader.cpp json_task.cpp original_values.cpp records.cpp
+        task_times.cpp
+    USES taskwire_tools_cli)
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
         high_priority_rungs.cpp pause_marker.cpp queue_traits.cpp queues.cpp retry_delays.cpp
@@ -93,23 +98,25 @@ taskwire_add_room(status
 
 # The subcommands. None sees another.
 taskwire_add_room(producer
-    SOURCES delimiter.cpp doubtful_tasks.cpp help_text.cpp json_object.cpp json_task.cpp
-        kept_input.cpp kept_parts.cpp options.cpp original_values.cpp producer.cpp
-        producer_outcomes.cpp producer_target.cpp record_count.cpp records.cpp rejects_file.cpp
-        results.cpp run.cpp tracker.cpp
-    USES taskwire_tools_broker taskwire_tools_io nlohmann_json::nlohmann_json)
+    SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_options.cpp
+        kept_input.cpp kept_parts.cpp options.cpp producer.cpp producer_outcomes.cpp
+        producer_target.cpp record_count.cpp rejects_file.cpp reply_consumer.cpp
+        result_collector.cpp result_ledger.cpp results.cpp run.cpp spool.cpp tracker.cpp
+    USES taskwire_tools_broker taskwire_tools_input taskwire_tools_process
+        nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
     SOURCES ack_sender.cpp body_writer.cpp child_options.cpp child_protocol.cpp child_slot.cpp
         command_check.cpp command_output.cpp command_run.cpp copy_publisher.cpp driver.cpp
-        driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp help_text.cpp in_flight.cpp
-        lease_client.cpp metadata.cpp monitor.cpp option_table.cpp options.cpp output_shape.cpp
-        pause_watch.cpp process_runner.cpp queue_consumer.cpp queue_probe.cpp queue_setup.cpp
-        queue_supervisor.cpp roll_call_responder.cpp run.cpp run_label.cpp rungs.cpp
+        driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp
+        help_text.cpp in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp option_table.cpp
+        options.cpp output_capture.cpp output_shape.cpp pause_watch.cpp process_runner.cpp
+        queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp result_options.cpp
+        result_publisher.cpp roll_call_responder.cpp run.cpp run_label.cpp rungs.cpp
         scheduling_options.cpp statistics.cpp stay_open_runner.cpp stderr_log.cpp stop_watchdog.cpp
-        substitution.cpp task.cpp task_environment.cpp task_output.cpp verdict.cpp waiting_tasks.cpp
-        worker.cpp worker_events.cpp
-    USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_process
-        nlohmann_json::nlohmann_json)
+        substitution.cpp task.cpp task_environment.cpp task_fields.cpp task_output.cpp verdict.cpp
+        waiting_tasks.cpp worker.cpp worker_events.cpp
+    USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
+        taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(check
     SOURCES help_text.cpp run.cpp
     USES taskwire_tools_cli taskwire_tools_health)

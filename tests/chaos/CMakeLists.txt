@@ -43,6 +43,7 @@ taskwire_add_test(chaos.retries extra ${own_broker} ${here}/retries.py ${produce
     ${broker_sh})
 taskwire_add_test(chaos.children extra ${own_broker} ${here}/children.py ${taskwire} ${broker_sh}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+taskwire_add_test(chaos.results extra ${own_broker} ${here}/results.py ${taskwire} ${broker_sh})
 taskwire_add_test(chaos.moves extra ${own_broker} ${here}/moves.py ${taskwire} ${broker_sh}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
 taskwire_add_test(chaos.delays extra ${own_broker} ${here}/delays.py ${producer} ${worker}

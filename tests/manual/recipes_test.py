@@ -102,6 +102,9 @@ class Recipes(unittest.TestCase):
         (self.home / "tasks.py").write_text(blocks("python", page)[1])
         self.assertEqual(self.replay(blocks("console", page)), 4)
 
+    def test_the_page_on_records_prints_what_it_shows(self):
+        self.assertEqual(self.replay(blocks("console", ["tools/docs/records.md"])), 3)
+
     def test_each_handler_works_and_survives_an_error(self):
         for language, program in dict(sh="sh", python="python3", javascript="node", php="php", ruby="ruby",
                                       perl="perl").items():

@@ -30,21 +30,23 @@ taskwire_add_room_test(scheduler
     breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
     expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
     lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
-    scheduler_test.cpp)
+    scheduler_results_test.cpp scheduler_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
         COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
             ${CMAKE_NM})
 endif()
+taskwire_add_room_test(input
+    input_reader_test.cpp json_task_test.cpp original_values_test.cpp records_test.cpp)
 taskwire_add_room_test(producer
-    delimiter_test.cpp json_task_test.cpp original_values_test.cpp kept_input_test.cpp
-    producer_options_test.cpp producer_parts_test.cpp records_test.cpp)
+    delimiter_test.cpp kept_input_test.cpp producer_options_test.cpp producer_parts_test.cpp
+    result_ledger_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
     event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp header_scaling_test.cpp
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
-    stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp
+    stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
 taskwire_add_room_test(failed
@@ -70,6 +72,8 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 
 taskwire_add_test(tools.subcommands fast COMMAND ${python} ${here}/subcommands_test.py ${taskwire})
 
+taskwire_add_test(tools.dry-run default COMMAND ${python} ${here}/dry_run_test.py ${taskwire})
+
 # The programs against scripted servers.
 taskwire_add_test(tools.hostile extra
     COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker}
@@ -93,10 +97,10 @@ function(add_worker_tests tier)
             ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
     endforeach()
 endfunction()
-add_worker_tests(default broker commands ending failed faults limits output retry service
-    stay_open supply)
-add_worker_tests(extra delay health log pairs policies rights scheduling status steering
-    stop_matrix topology)
+add_worker_tests(default broker commands ending failed faults limits output results retry
+    service stay_open supply)
+add_worker_tests(extra delay health log pairs policies result_faults rights scheduling status
+    steering stop_matrix topology)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

@@ -1,6 +1,6 @@
 #include "delivered.hpp"
 
-#include <producer/json_task.hpp>
+#include <input/json_task.hpp>
 #include <task_format/task_line.hpp>
 
 #include <doctest/doctest.h>
@@ -10,12 +10,11 @@
 
 using namespace taskwire;
 using namespace taskwire::tools;
-using namespace taskwire::tools::producer;
 
 namespace {
 
 /// The body; or "COLUMN: what is wrong".
-std::string read_as_task(std::string_view line, const producer_options& options = {}) {
+std::string read_as_task(std::string_view line, const task_defaults& options = {}) {
     json_task_reader reader(options);
     const auto fault = reader.read(line);
     return fault ? std::to_string(column_of(line, fault->at)) + ": " + fault->text
@@ -66,13 +65,13 @@ TEST_CASE("a bad line is told with its column and cause") {
         {R"({"routing_key":"k"})", R"(2: "routing_key": needs --exchange)"}};
     for (const auto& each : cases)
         CHECK(read_as_task(each.first).substr(0, each.second.size()) == each.second);
-    producer_options routed;
+    task_defaults routed;
     routed.exchange = "e";
     CHECK(read_as_task(R"({"body":1,"delay":1})", routed).starts_with("11: a delay needs a QUEUE"));
 }
 
 TEST_CASE("headers that cannot fit a frame are refused before the rest of the line is read") {
-    const producer_options options;
+    const task_defaults options;
     json_task_reader reader(options, 4096);
     for (const auto& [start, element] : {std::pair{R"({"h":[)", "0,"},
                                          {R"({"h":[)", "0.5,"},
@@ -89,7 +88,7 @@ TEST_CASE("headers that cannot fit a frame are refused before the rest of the li
 
 TEST_CASE("a damaged line is refused, or has the body that a whole parse finds") {
     const std::string good = R"({"id":12,"headers":{"a":[1,{"b":"c"}]},"body":[1.5,"x"],"ttl":3})";
-    const producer_options options;
+    const task_defaults options;
     json_task_reader reader(options);
     int taken = 0;
     for (std::size_t at = 0; at < good.size(); ++at) {
@@ -113,7 +112,7 @@ TEST_CASE("the line of a worker gives the task again, without its attempts") {
         "a/b", "e", headers.view(), 2, 7, "c", "r", "500", "m", 12, "t", "u", "a"};
     std::string line;
     append_task_line(line, delivered_with(all, true, "\xff\n"));
-    const producer_options options;
+    const task_defaults options;
     json_task_reader reader(options);
     REQUIRE_FALSE(reader.read(line));
     CHECK(reader.body() == "\xff\n");
@@ -124,7 +123,7 @@ TEST_CASE("the line of a worker gives the task again, without its attempts") {
 }
 
 TEST_CASE("escaped texts outlive each other, and no line has the settings of the last") {
-    const producer_options options;
+    const task_defaults options;
     json_task_reader reader(options);
     for (const char* line : {R"({"id":"a\n","body":"b\n","type":"c\n"})",
                              R"({"\u0069d":"a\n","body":"b\n","type":"c\n"})"}) {

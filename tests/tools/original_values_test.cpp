@@ -1,7 +1,7 @@
 #include "delivered.hpp"
 
 #include <encoding/table_json.hpp>
-#include <producer/json_task.hpp>
+#include <input/json_task.hpp>
 #include <task_format/task_line.hpp>
 
 #include <doctest/doctest.h>
@@ -13,7 +13,6 @@
 
 using namespace taskwire;
 using namespace taskwire::tools;
-using namespace taskwire::tools::producer;
 
 namespace {
 
@@ -25,7 +24,7 @@ std::string worker_line(const spec::basic::properties& properties) {
 
 /// Reads lines as a producer with the default frame size does.
 struct line_reader {
-    producer_options options;
+    task_defaults options;
     json_task_reader reader{options, 131'072};
     std::string line;
 
@@ -139,7 +138,7 @@ TEST_CASE("round trip: headers that fill a frame fit again, although JSON widens
         small.append(std::int8_t{1});
     const table sent{{"h", small}};
     const std::string line = worker_line({.headers = sent.view()});
-    const producer_options options;
+    const task_defaults options;
     json_task_reader reader(options, 8192);
     REQUIRE_FALSE(reader.read(line));
     CHECK((reader.settings().properties.headers == sent.view()));

@@ -41,8 +41,8 @@ TEST_CASE("where tasks come from") {
     CHECK(parse({"q", "--type", "t", "x", "--", "-y", "--"}).bodies == strings{"x", "-y", "--"});
     CHECK(parse({"q", "-q", "--", "-y"}).bodies == strings{"-y"});
     CHECK(parse({"q", "-f", "a", "--", "-y"}).files == strings{"a", "-y"});
-    CHECK(parse({"q", "-d", "--"}).records.delimiter == "--");
-    CHECK(parse({"q", "-d", "\\end\\n"}).records.delimiter == "\\end\n");
+    CHECK(parse({"q", "-d", "--"}).reading.records.delimiter == "--");
+    CHECK(parse({"q", "-d", "\\end\\n"}).reading.records.delimiter == "\\end\n");
     const auto files = parse({"q", "-f", "a", "b", "c"});
     CHECK(files.input == input_kind::files);
     CHECK(files.files == strings{"a", "b", "c"});
@@ -75,8 +75,8 @@ TEST_CASE("defaults are safe") {
     const auto options = parse({"q"});
     CHECK_FALSE(options.properties.transient);
     CHECK_FALSE(options.shared.create);
-    CHECK(options.records.cut == framing::lines);
-    CHECK(options.records.size_max == 134217728U);
+    CHECK(options.reading.records.cut == framing::lines);
+    CHECK(options.reading.records.size_max == 134217728U);
     CHECK(options.window_count == 1000);
     CHECK(options.window_bytes == 16777216);
     CHECK(options.confirm_timeout == std::chrono::seconds(30));
@@ -151,9 +151,9 @@ TEST_CASE("every option reaches its place") {
                                 "f",
                                 "--print",
                                 "json"});
-    CHECK(options.records.cut == framing::null);
-    CHECK(options.records.keep_empty);
-    CHECK(options.records.size_max == 65536);
+    CHECK(options.reading.records.cut == framing::null);
+    CHECK(options.reading.records.keep_empty);
+    CHECK(options.reading.records.size_max == 65536);
     REQUIRE(options.properties.headers.size() == 2);
     CHECK(options.properties.headers[0].first == "k");
     CHECK(options.properties.headers[0].second == "v=w");
@@ -234,10 +234,10 @@ TEST_CASE("--rejects refuses what it could not give back") {
 TEST_CASE("options from the environment; a flag hides its alternatives there") {
     const scoped_environment null("TASKWIRE_NULL", "1");
     const scoped_environment print("TASKWIRE_PRINT", "id");
-    CHECK(parse({"q"}).records.cut == framing::null);
+    CHECK(parse({"q"}).reading.records.cut == framing::null);
     CHECK(parse({"q"}).print == print_choice::id);
-    CHECK(parse({"q", "--lines"}).records.cut == framing::lines);
-    CHECK(parse({"q", "--whole"}).records.cut == framing::whole);
+    CHECK(parse({"q", "--lines"}).reading.records.cut == framing::lines);
+    CHECK(parse({"q", "--whole"}).reading.records.cut == framing::whole);
     CHECK(parse({"q", "--print", "json"}).print == print_choice::json);
 }
 

@@ -85,7 +85,7 @@ TEST_CASE("records are counted without being read") {
     std::fputs("a\n\nb\nc", file);
     std::rewind(file);
     CHECK(count_records(fileno(file), {}) == 3U);
-    CHECK(count_records(fileno(file), {.keep_empty = true}) == 4U);
+    CHECK(count_records(fileno(file), {.records = {.keep_empty = true}}) == 4U);
     CHECK(std::fgetc(file) == 'a');
     std::fclose(file);
 }

@@ -1,4 +1,4 @@
-#include <producer/records.hpp>
+#include <input/records.hpp>
 
 #include <doctest/doctest.h>
 
@@ -6,13 +6,13 @@
 #include <vector>
 
 using namespace std::string_literals;
-using taskwire::tools::producer::add_frame;
-using taskwire::tools::producer::framing;
-using taskwire::tools::producer::line_warning;
-using taskwire::tools::producer::record;
-using taskwire::tools::producer::record_options;
-using taskwire::tools::producer::record_splitter;
-using taskwire::tools::producer::survive_framing;
+using taskwire::tools::add_frame;
+using taskwire::tools::framing;
+using taskwire::tools::line_warning;
+using taskwire::tools::record;
+using taskwire::tools::record_options;
+using taskwire::tools::record_splitter;
+using taskwire::tools::survive_framing;
 
 namespace {
 

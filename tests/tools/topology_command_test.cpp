@@ -67,9 +67,9 @@ TEST_CASE("commands give the rights that are needed, and only as a comment") {
     const auto text = render_commands({plan_retry_queue("a.b", 10s)},
                                       {"nov", "app\nreboot", {{"a.b", "a.b.failed"}}});
     CHECK(text.find("# rabbitmqctl set_permissions -p nov 'app reboot' "
-                    "'^a\\.b\\.(lease\\..+|roll-call|paused)$' "
+                    "'^a\\.b\\.((lease|reply)\\..+|roll-call|paused)$' "
                     "'^amq\\.default$' "
-                    "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease)\\..+|roll-call))$'\n") !=
+                    "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call))$'\n") !=
           std::string::npos);
 }
 

@@ -397,6 +397,14 @@ std::optional<std::uint64_t> refused_size(std::string_view text) {
     return contains(text, "larger than") ? number_after(text, "message size ") : std::nullopt;
 }
 
+bool is_message_refused(const publish_outcome& outcome) {
+    const std::error_code code = outcome.code();
+    return outcome.what() == publish_outcome::kind::refused &&
+           (code == errc::string_too_long || code == errc::name_refused ||
+            code == errc::header_exceeds_frame_max || code == errc::number_not_finite ||
+            refused_size(outcome.text()));
+}
+
 std::string describe_blocked(bool blocked, std::string_view reason) {
     if (!blocked)
         return "the broker accepts messages again";

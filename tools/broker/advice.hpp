@@ -5,6 +5,7 @@
 
 #include <taskwire/connect_options.hpp>
 #include <taskwire/failure.hpp>
+#include <taskwire/publish_outcome.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -39,6 +40,9 @@ advice advise(const close_reason& why, const advice_context& context);
 
 /// The size of a message that the broker refused as too large; nothing if `text` tells of none.
 std::optional<std::uint64_t> refused_size(std::string_view text);
+
+/// True if the message itself was refused, so that another try would end the same way.
+bool is_message_refused(const publish_outcome& outcome);
 
 /// `broker paused publishers: low on memory; waiting`, or that publishing goes on.
 std::string describe_blocked(bool blocked, std::string_view reason);

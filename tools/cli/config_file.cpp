@@ -2,6 +2,7 @@
 
 #include <cli/text_file.hpp>
 #include <cli/usage_error.hpp>
+#include <encoding/text.hpp>
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include <cli/option_value.hpp>
 
-#include <cli/text_file.hpp>
 #include <cli/usage_error.hpp>
+#include <encoding/text.hpp>
 #include <taskwire/printable.hpp>
 
 #include <fmt/format.h>

@@ -3,6 +3,7 @@
 #include <cli/option_value.hpp>
 #include <cli/takes.hpp>
 #include <cli/text_file.hpp>
+#include <encoding/text.hpp>
 #include <units/duration.hpp>
 
 #include <taskwire/uri.hpp>

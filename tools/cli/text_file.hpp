@@ -1,23 +1,12 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 namespace taskwire::tools {
-
-/// What some editors put before text in UTF-8: the byte order mark.
-inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
-
-/// If the start of a text shows that it is UTF-16, the encoding's name for iconv: "UTF-16" with a
-/// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
-std::string_view detect_utf16(std::string_view text);
 
 /// The content of a small text file, however an editor has saved it: its lines end by \n, and the
 /// mark that some put before UTF-8 is gone. `option` names the file in messages.
 /// *Errors*: throws usage_error, also if it is in UTF-16.
 std::string read_text_file(const char* option, const std::string& path);
-
-/// Without the blanks and line ends around it, also those of web pages (U+00A0).
-std::string_view trimmed(std::string_view text);
 
 } // namespace taskwire::tools

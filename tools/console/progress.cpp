@@ -105,6 +105,18 @@ std::string render(const producer_progress& progress, std::size_t width) {
     return line;
 }
 
+std::string render(const result_progress& progress, std::size_t width) {
+    std::vector<part> parts = {{fmt::format("done {}", grouped(progress.done)), 0},
+                               {fmt::format("failed {}", grouped(progress.failed)), 1},
+                               {fmt::format("remaining {}", grouped(progress.remaining)), 2},
+                               {format_rate(progress.rate_per_s), 4}};
+    if (!progress.is_connected)
+        parts.push_back({std::string(no_connection), 1});
+    else if (const auto left = remaining_time(progress.remaining, progress.rate_per_s))
+        parts.push_back({"ETA " + render_left(*left), 3});
+    return fit(std::move(parts), "  ", width);
+}
+
 std::string render(const worker_status& status, std::size_t width) {
     std::vector<part> parts = {{fmt::format("ok {}", grouped(status.ok)), 0}};
     if (status.retried)

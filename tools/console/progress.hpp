@@ -23,6 +23,18 @@ struct producer_progress {
 /// first.
 std::string render(const producer_progress& progress, std::size_t width);
 
+/// What the producer's progress line shows with --wait.
+struct result_progress {
+    std::uint64_t done = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t remaining = 0;
+    double rate_per_s = 0;
+    bool is_connected = true;
+};
+
+/// `done 1 248  failed 2  remaining 750  310/s  ETA 2s`
+std::string render(const result_progress& progress, std::size_t width);
+
 /// What the worker's status line shows. Absent counts are those of features that are not in use.
 struct worker_status {
     std::uint64_t ok = 0;

@@ -38,6 +38,11 @@ std::string render(const producer_summary& summary) {
     return line;
 }
 
+std::string render(const result_counts& results, std::chrono::milliseconds elapsed) {
+    return fmt::format("{} done, {} failed, {} missing in {}", results.done, results.failed,
+                       results.missing, render_elapsed(elapsed));
+}
+
 std::string render(const worker_summary& summary) {
     std::string line = fmt::format("{} ok", summary.ok);
     if (summary.retried) {

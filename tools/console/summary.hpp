@@ -22,6 +22,16 @@ struct producer_summary {
 /// `50000 confirmed, 0 returned, 0 nacked, 0 unknown in 6.1 s (8.2k/s, 1.9 MB/s)`
 std::string render(const producer_summary& summary);
 
+/// The results that a producer has waited for.
+struct result_counts {
+    std::uint64_t done = 0;
+    std::uint64_t failed = 0;
+    std::uint64_t missing = 0; // they did not come, or could not be printed
+};
+
+/// `198 done, 2 failed, 0 missing in 19.4 s`
+std::string render(const result_counts& results, std::chrono::milliseconds elapsed);
+
 /// Absent counts are those of features that are not in use.
 struct worker_summary {
     std::uint64_t ok = 0;

@@ -45,6 +45,15 @@ bool is_utf8(std::string_view text) {
     return std::ranges::all_of(text, is_ascii) || dump_if_utf8(text).has_value();
 }
 
+/// The text is "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
+std::string explain_json_error(const nlohmann::json::exception& why) {
+    std::string_view what = why.what();
+    what = what.substr(0, what.find("; last read"));
+    const std::size_t dash = what.find(" - ");
+    return dash == std::string_view::npos ? "this number is too large"
+                                          : fmt::format("not JSON: {}", what.substr(dash + 3));
+}
+
 void append_json(std::string& out, const nlohmann::ordered_json& value) {
     out += value.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace);
 }

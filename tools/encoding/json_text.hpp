@@ -10,6 +10,9 @@ namespace taskwire::tools {
 
 bool is_utf8(std::string_view text);
 
+/// Why the parser has refused a text, without the position and without any part of that text.
+std::string explain_json_error(const nlohmann::json::exception& why);
+
 /// Appends `value` in ASCII. Bytes that are not UTF-8 become U+FFFD.
 void append_json(std::string& out, const nlohmann::ordered_json& value);
 

@@ -96,6 +96,14 @@ std::error_code kept_input::read(std::uint64_t at, std::string_view tasks) {
     return add(tasks);
 }
 
+std::error_code kept_input::read_preamble(std::string_view bytes) {
+    if (const std::error_code fault = read(0, bytes))
+        return fault;
+    preamble_size_ = bytes.size();
+    parts_.settle(0, preamble_size_, true);
+    return {};
+}
+
 std::error_code kept_input::append(std::string_view task) {
     const std::uint64_t begin = parts_.added();
     if (const std::error_code fault = add(task))
@@ -142,6 +150,8 @@ std::error_code kept_input::finish(bool needs_old) {
     const bool has_rest = old_ && needs_old;
     if (const std::error_code fault = has_rest ? rewrite(true) : shorten())
         return fault;
+    if (preamble_size_ > 0 && size_of(file_) == preamble_size_ && !cut_to(file_, 0))
+        return last_fault();
     return old_ ? replace_old() : std::error_code{};
 }
 

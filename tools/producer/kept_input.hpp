@@ -30,6 +30,8 @@ class kept_input {
     /// Throws std::system_error.
     explicit kept_input(const std::string& path);
 
+    /// Adds what precedes the first task. FILE keeps it unless there is nothing else to keep.
+    std::error_code read_preamble(std::string_view bytes);
     /// Adds tasks that begin at `at` in the input.
     std::error_code read(std::uint64_t at, std::string_view tasks);
     /// Adds a task that is not confirmed. All others must be settled.
@@ -58,6 +60,7 @@ class kept_input {
     std::string name_; // of file_
     kept_parts parts_; // of file_
     std::uint64_t input_end_ = 0;
+    std::uint64_t preamble_size_ = 0;
     bool is_from_old_ = true; // the input is what FILE held, so far
     bool is_cramped_ = false; // there was no room for a shorter copy
 };

@@ -2,14 +2,14 @@
 
 #include <broker/work_queue_name.hpp>
 #include <cli/takes.hpp>
-#include <producer/delimiter.hpp>
+#include <input/task_times.hpp>
 #include <producer/help_text.hpp>
+#include <producer/input_options.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
 #include <task_format/trace_context.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
-#include <units/time_point.hpp>
 
 #include <fmt/format.h>
 
@@ -21,45 +21,13 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-constexpr std::uint64_t body_size_max_default = std::uint64_t{128} << 20U;
-
 /// What the parser fills and check() turns into producer_options.
 struct raw_options {
-    bool lines = false;
-    bool null = false;
-    bool whole = false;
-    std::string delimiter;
+    raw_input input;
     std::vector<std::string> headers;
-    std::vector<std::string> files;
     std::string exchange;
     bool stop_on_error = false;
 };
-
-option_group input_options(producer_options& out, raw_options& raw) {
-    record_options& records = out.records;
-    records.size_max = body_size_max_default;
-    return {
-        "Input",
-        {{"-l,--lines", takes::nothing(raw.lines),
-          "Publish each line of stdin as a task (the default)"},
-         {"-0,--null", takes::nothing(raw.null), "Split stdin at NUL bytes instead of newlines"},
-         {"-d,--delimiter", takes::text("STRING", raw.delimiter), "Split stdin at STRING",
-          "STRING can have the escapes of xargs, such as '\\t' or '\\0'."},
-         {"-w,--whole", takes::nothing(raw.whole), "Publish all of stdin as one task"},
-         {"--jsonl", takes::nothing(out.jsonl),
-          "Read each task and its properties from a JSON line",
-          "An object has body or body_base64, and any of id, headers, priority, routing_key, "
-          "delay, at, ttl, type, correlation_id, reply_to, content_type and app_id. These fields "
-          "override the options."},
-         {"-f,--file", takes::texts("FILE...", raw.files),
-          "Publish the content of each file as a task",
-          "The header `filename` has the name of the file."},
-         {"--keep-empty", takes::nothing(records.keep_empty),
-          "Publish empty lines instead of skipping them"},
-         {"--max-size",
-          takes::parsed("SIZE", records.size_max, parse_size, spell_size(records.size_max)),
-          "Refuse tasks that are larger than SIZE"}}};
-}
 
 option_group message_options(producer_options& out, raw_options& raw) {
     task_properties& task = out.properties;
@@ -119,43 +87,44 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
           "Stop at the first task that is refused"},
          {"--max-errors", takes::number(out.errors_max), "Stop after N tasks have been refused"},
          {"--rejects", takes::text("FILE", out.rejects),
-          "Save unconfirmed tasks in FILE, to publish them again later"},
+          "Save unconfirmed tasks in FILE, to publish them again later",
+          "With --wait, FILE also gets the tasks whose results are missing."},
          {"--print",
           takes::one_of("WHAT", out.print,
                         {{"id", print_choice::id}, {"json", print_choice::json}}),
-          "Print a line for each confirmed task, in input order", "WHAT is id or json."}}};
+          "Print a line for each confirmed task, in input order",
+          "WHAT is id or json. With --wait, json prints an object for each result instead."},
+         {"--dry-run", takes::nothing(out.is_dry_run), "Print the tasks instead of publishing them",
+          "This needs no broker and no QUEUE. It prints each body, or with --print json each task "
+          "as --jsonl reads it."}}};
+}
+
+option_group waiting_options(producer_options& out) {
+    return {
+        "Results",
+        {{"--wait", takes::nothing(out.waits), "Wait for the tasks, and print their output",
+          "The workers need --reply. Tasks that fail permanently are named on stderr."},
+         {"-k,--keep-order", takes::nothing(out.keeps_order), "Print the results in input order"},
+         {"--wait-timeout", takes::time(out.wait_timeout, parse_positive_duration),
+          "Stop waiting after TIME (default: no limit)",
+          "TIME counts from the first task. Tasks that have not finished stay in the queue."}}};
 }
 
 command_table table_of(producer_options& out, raw_options& raw) {
     command_table table{
         .name = "producer",
         .help = help_text(),
-        .groups = {input_options(out, raw), message_options(out, raw), delivery_options(out, raw)},
-        .only_one = {{"lines", "null", "delimiter", "whole", "jsonl"},
+        .groups = {framing_options(out.reading, raw.input),
+                   record_format_options(out.reading, raw.input), message_options(out, raw),
+                   delivery_options(out, raw), waiting_options(out)},
+        .only_one = {{"lines", "null", "delimiter", "whole", "jsonl", "csv", "records"},
+                     {"header-line", "no-header"},
                      {"stop-on-error", "max-errors"},
                      {"delay", "at"}},
         .section = "producer",
         .operands = "a QUEUE or BODY"};
     add_shared_options(table, out.shared, {.reconnect = reconnect_default});
     return table;
-}
-
-void check_framing(const command_line& line, const raw_options& raw, producer_options& out) {
-    const bool delimited = line.given.contains("--delimiter");
-    if (int{raw.lines} + int{raw.null} + int{raw.whole} + int{delimited} > 1)
-        throw usage_error("give only one of --lines, --null, --delimiter and --whole");
-    if (out.jsonl && (raw.null || raw.whole || delimited))
-        throw usage_error(
-            "--jsonl reads lines, so it cannot be combined with --null, --delimiter or --whole");
-    out.records.skip_blank = out.jsonl;
-    if (raw.null)
-        out.records.cut = framing::null;
-    if (raw.whole)
-        out.records.cut = framing::whole;
-    if (delimited) {
-        out.records.cut = framing::delimiter;
-        out.records.delimiter = unescape_delimiter(raw.delimiter);
-    }
 }
 
 void check_properties(const raw_options& raw, producer_options& out) {
@@ -192,6 +161,8 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
     } else {
         if (line.given.contains("--routing-key"))
             throw usage_error("--routing-key needs --exchange");
+        if (operands.empty() && out.is_dry_run)
+            operands.emplace_back("QUEUE");
         if (operands.empty())
             throw usage_error("QUEUE is missing");
         check_queue(operands.front());
@@ -202,16 +173,17 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
     }
     const bool names_stdin = operands == std::vector<std::string>{"-"} && !line.ends_with_literal;
     out.may_only_create = line.typed.contains("--create") && out.shared.create && operands.empty();
-    if (!raw.files.empty()) {
+    if (!raw.input.files.empty()) {
         out.input = input_kind::files;
-        out.files = raw.files;
+        out.files = raw.input.files;
         out.files.insert(out.files.end(), operands.begin(), operands.end());
     } else if (!operands.empty() && !names_stdin) {
         out.input = input_kind::bodies;
         out.bodies = std::move(operands);
     }
-    if (out.jsonl && out.input != input_kind::standard_input)
-        throw usage_error("--jsonl reads stdin, and takes no BODY or --file: write < FILE");
+    if (out.reading.format != input_format::plain && out.input != input_kind::standard_input)
+        throw usage_error(fmt::format("{} reads stdin, and takes no BODY or --file: write < FILE",
+                                      option_of(out.reading.format)));
 }
 
 /// A delayed task waits in queues that lead back to QUEUE.
@@ -221,7 +193,7 @@ void check_delay(producer_options& out) {
     if (out.delay && out.begin_at)
         throw usage_error("give either --delay or --at");
     const char* const name = out.delay ? "--delay" : "--at";
-    if (const std::string fault = fault_of_delay(out, name); !fault.empty())
+    if (const std::string fault = fault_of_delay(defaults_of(out), name); !fault.empty())
         throw usage_error(fault);
     try {
         plan_retry_queues(out.queue, delay_queue_times());
@@ -239,10 +211,22 @@ void check_delivery(const raw_options& raw, producer_options& out) {
         out.errors_max = 1;
 }
 
+void check_waiting(const command_line& line, const producer_options& out) {
+    for (const char* each : {"--keep-order", "--wait-timeout"})
+        if (!out.waits && line.typed.contains(each))
+            throw usage_error(fmt::format("{} needs --wait", each));
+    for (const char* each : {"--reply-to", "--correlation-id"})
+        if (out.waits && line.typed.contains(each))
+            throw usage_error(
+                fmt::format("{} cannot be combined with --wait, which sets it", each));
+    if (out.waits && out.print == print_choice::id)
+        throw usage_error("--wait prints results, not ids; --print json shows both");
+}
+
 /// What --rejects holds must give the same tasks when it is fed again.
 void check_rejects(const producer_options& out) {
     if (!out.rejects.empty() && out.input == input_kind::bodies &&
-        !survive_framing(out.bodies, out.records))
+        !survive_framing(out.bodies, out.reading.records))
         throw usage_error(
             "--rejects needs --null --keep-empty to save a BODY that is empty or has line breaks");
 }
@@ -257,11 +241,12 @@ std::optional<std::string> parse_producer_options(const std::vector<std::string>
     if (line.answer)
         return line.answer;
     check(out.shared);
-    check_framing(line, raw, out);
+    complete_input(line, raw.input, out.reading);
     check_properties(raw, out);
     check_target(line, raw, out);
     check_delay(out);
     check_delivery(raw, out);
+    check_waiting(line, out);
     check_rejects(out);
     return std::nullopt;
 }
@@ -285,38 +270,13 @@ std::string parse_window(const std::string& text, std::size_t& count, std::size_
     return {};
 }
 
-/// Who types 0 mostly wants the opposite of what the broker does then.
-std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out) {
-    std::string fault = parse_duration(text, out);
-    if (fault.empty() && out.count() == 0)
-        return "0 would drop each task immediately unless a worker is idle; for no expiry, omit "
-               "--ttl";
-    return fault;
-}
-
-std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out) {
-    wall_time found;
-    if (std::string fault = parse_time_point(text, found); !fault.empty())
-        return fault;
-    const auto now =
-        std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-    if (found > now + 10 * duration_max)
-        return fmt::format("'{}' is more than a hundred years away", text);
-    out = found;
-    return {};
-}
-
-std::string fault_of_delay(const producer_options& options, std::string_view name) {
-    if (options.exchange)
-        return fmt::format("{} needs a QUEUE, so it cannot be combined with --exchange", name);
-    if (options.properties.ttl)
-        return fmt::format("{} and --ttl cannot be combined, because a delayed task loses its ttl",
-                           name);
-    if (!options.properties.cc.empty() || !options.properties.bcc.empty())
-        return fmt::format("{} delays the task for QUEUE only; the queues of --cc and --bcc would "
-                           "get it immediately",
-                           name);
-    return {};
+task_defaults defaults_of(const producer_options& options) {
+    return {.queue = options.queue,
+            .exchange = options.exchange,
+            .routing_key = options.routing_key,
+            .id = options.id,
+            .properties = options.properties,
+            .start = start_of(options)};
 }
 
 command_table manual_table() {

@@ -2,7 +2,7 @@
 
 #include <cli/shared_options.hpp>
 
-#include <producer/records.hpp>
+#include <input/input_reader.hpp>
 #include <task_format/message_builder.hpp>
 
 #include <chrono>
@@ -14,6 +14,8 @@
 namespace taskwire::tools::producer {
 
 inline constexpr reconnect_choice reconnect_default{std::chrono::seconds{60}};
+/// For the replies of --wait: like the workers, it outlasts any outage.
+inline constexpr reconnect_choice wait_reconnect_default{};
 
 enum class input_kind { bodies, files, standard_input };
 enum class print_choice { none, id, json };
@@ -29,8 +31,7 @@ struct producer_options {
     input_kind input = input_kind::standard_input;
     std::vector<std::string> bodies;
     std::vector<std::string> files;
-    record_options records;
-    bool jsonl = false; // each record is a JSON object that describes a task
+    input_options reading;
     /// --create is an argument, and no BODY or `-` is: with a terminal as stdin, the producer
     /// creates the queue and exits.
     bool may_only_create = false;
@@ -47,11 +48,18 @@ struct producer_options {
     std::optional<std::uint64_t> errors_max; // stop after so many; absent: keep going
     std::string rejects;                     // a file; "" = none
     print_choice print = print_choice::none;
+    bool is_dry_run = false;
+
+    bool waits = false; // for the results
+    bool keeps_order = false;
+    std::optional<std::chrono::milliseconds> wait_timeout;
 };
 
 inline task_start start_of(const producer_options& options) {
     return {options.delay, options.begin_at};
 }
+
+task_defaults defaults_of(const producer_options& options);
 
 /// Parses the arguments, without the program's name, and the environment.
 /// Returns the text that --help or --version asks for; nothing if `out` is filled.
@@ -61,13 +69,6 @@ std::optional<std::string> parse_producer_options(const std::vector<std::string>
 
 /// Parses `N` or `N,SIZE`. Errors: returns what is wrong, "" if nothing is.
 std::string parse_window(const std::string& text, std::size_t& count, std::size_t& bytes);
-
-/// The values of --ttl and --at, in the same way.
-std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out);
-std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out);
-
-/// Why no task can be delayed with these options; "" if one can. `name` asks for the delay.
-std::string fault_of_delay(const producer_options& options, std::string_view name);
 
 /// The options with their defaults, for the manual.
 command_table manual_table();

@@ -20,16 +20,6 @@ namespace {
 constexpr std::size_t chunk_size = std::size_t{64} * 1024;
 constexpr std::size_t congestion_size = std::size_t{1} << 20U; // of output: then reading pauses
 constexpr std::chrono::seconds reader_patience{2};             // after INT or TERM
-constexpr const char* too_large = "it is larger than --max-size";
-
-task_defaults defaults_of(const producer_options& options) {
-    return {.queue = options.queue,
-            .exchange = options.exchange,
-            .routing_key = options.routing_key,
-            .id = options.id,
-            .properties = options.properties,
-            .start = start_of(options)};
-}
 
 } // namespace
 
@@ -47,13 +37,21 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       watch_(strand_, says, context_, options.shared.reconnect.value_or(reconnect_default)),
       messages_(defaults_of(options),
                 [this](auto time, auto priority) { return high_priority_.choose(time, priority); }),
-      json_(options, to.protocol.frame_max),
+      json_(defaults_of(options), to.protocol.frame_max),
       tracker_([this](const tracked_task& task, task_fate fate) { on_settled(task, fate); }),
       doubtful_(strand_, watch_, options.queue,
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
                  [this](const error& why) { on_lost(advise(why, context_)); },
                  [this] { return change_channel(); }}) {
     to_.on_blocked = [this](bool blocked, std::string_view reason) { on_blocked(blocked, reason); };
+    if (options.waits) {
+        results_.emplace(
+            strand_, options, to, says,
+            result_collector::handlers{[this](const tracked_task& task, bool has_result) {
+                                           rejects_.settle(task, has_result);
+                                       },
+                                       [this] { changed_.now(); }, [this] { stop(); }});
+    }
 }
 
 int producer::run() {
@@ -72,6 +70,8 @@ int producer::run() {
         rejects_.detach();
         if (output_)
             output_->detach();
+        if (results_)
+            results_->stop();
         if (fault)
             std::rethrow_exception(fault);
     });
@@ -100,17 +100,25 @@ asio::awaitable<void> producer::work() {
         if (link_ == link_state::needed)
             fail(advise(fault, context_));
     }
+    if (results_ && !fault_ && !is_stopped()) {
+        const std::optional<advice> obstacle = co_await results_->replies().open();
+        if (obstacle)
+            fail(*obstacle);
+    }
     if (!fault_ && !is_stopped()) {
         co_await publish_input();
         co_await await_end();
     }
     link_ = link_state::released;
+    released_ = clock::now();
     if (!fault_ && !is_stopped() && watch_.is_connected())
         co_await look_for_moved_tasks();
     if (client_) {
         const auto ignored = [](std::error_code) {};
         client_.close(ignored);
     }
+    if (results_)
+        co_await await_results();
 }
 
 /// If the broker cannot be reached at the start, the address is probably wrong: the producer waits
@@ -149,7 +157,9 @@ asio::awaitable<void> producer::change_channel() {
 }
 
 asio::awaitable<void> producer::publish_input() {
-    if (options_.print != print_choice::none) {
+    if (results_) {
+        results_->start();
+    } else if (options_.print != print_choice::none) {
         output_.emplace(strand_, STDOUT_FILENO);
         output_->on_failure([this](std::error_code why) { on_stdout_failure(why); });
         output_->on_taken([this] { changed_.now(); });
@@ -160,7 +170,7 @@ asio::awaitable<void> producer::publish_input() {
     else if (options_.input == input_kind::files)
         total_ = options_.files.size();
     else if (says_.line().enabled())
-        total_ = count_records(STDIN_FILENO, options_.records);
+        total_ = count_records(STDIN_FILENO, options_.reading);
     show_progress();
     switch (options_.input) {
     case input_kind::bodies:
@@ -175,7 +185,7 @@ asio::awaitable<void> producer::publish_input() {
 
 template <class Body>
 void producer::submit(Body body, tracked_task task, const task_overrides* overrides) {
-    const task_message message = messages_.build(
+    task_message message = messages_.build(
         {.body = body, .line = task.line, .file = task.file, .overrides = overrides},
         std::chrono::system_clock::now());
     last_line_ = task.line;
@@ -184,7 +194,12 @@ void producer::submit(Body body, tracked_task task, const task_overrides* overri
         task.routing_key = message.method.routing_key;
     if (options_.print != print_choice::none)
         task.id = message.id;
-    const std::uint64_t key = tracker_.add(std::move(task));
+    const std::string number = results_ ? std::to_string(task.number) : "";
+    if (results_) {
+        message.properties.reply_to = results_->replies().queue();
+        message.properties.correlation_id = number;
+    }
+    const std::uint64_t key = track(std::move(task));
     publisher_.publish(message.method, message.properties, std::move(body),
                        [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
 }
@@ -195,9 +210,10 @@ asio::awaitable<void> producer::publish_bodies() {
         if (is_stopped())
             co_return;
         ++number;
-        tracked_task task{
-            .rejected = add_frame(body, options_.records), .number = number, .line = number};
-        if (body.size() > options_.records.size_max) {
+        tracked_task task{.rejected = add_frame(body, options_.reading.records),
+                          .number = number,
+                          .line = number};
+        if (body.size() > options_.reading.records.size_max) {
             refuse(too_large, std::move(task));
             continue;
         }
@@ -220,7 +236,7 @@ asio::awaitable<void> producer::publish_files() {
             co_return;
         tracked_task task{.rejected = path + "\n", .file = path, .number = number, .line = number};
         std::string body;
-        if (const auto fault = read_file(path, options_.records.size_max, body)) {
+        if (const auto fault = read_file(path, options_.reading.records.size_max, body)) {
             const bool large = fault == std::errc::file_too_large;
             refuse(large ? too_large : fault.message(), std::move(task));
             continue;
@@ -239,46 +255,23 @@ asio::awaitable<void> producer::publish_stdin() {
         stdin_flags_.emplace(STDIN_FILENO);
         stdin_.emplace(strand_, ::dup(STDIN_FILENO));
     }
-    record_splitter splitter(options_.records);
+    input_reader reader(options_.reading);
     std::vector<char> chunk(chunk_size);
-    std::vector<record> batch;
     while (!is_stopped()) {
         const std::size_t size = co_await read_stdin(chunk);
         const bool is_at_end = size == 0 && !is_stopped();
-        if (is_at_end)
-            splitter.finish();
-        else
-            splitter.feed({chunk.data(), size});
-        if (const auto fault = splitter.check_text()) {
-            fail({fault->problem,
-                  fmt::format(
-                      R"({} < FILE | taskwire-producer …; for binary data use -w or -d '\n')",
-                      fault->converter),
-                  exit_code::usage});
-            co_return stop();
-        }
-        is_stdin_read_ = is_at_end;
-        batch.clear();
-        while (const auto found = splitter.next())
-            batch.push_back(*found);
-        warn_about_lines(batch);
+        const record_batch& batch = reader.read({chunk.data(), size}, is_at_end);
+        is_stdin_read_ = is_at_end && !batch.fault;
+        for (const std::string& each : batch.warnings)
+            says_.warning(each);
         rejects_.hold(batch);
-        co_await publish_records(batch);
-        if (size == 0 && !is_stopped()) {
+        co_await publish_records(batch.records);
+        if (batch.fault) {
+            fail(advise_on_input(*batch.fault, options_.reading));
+            stop();
+        } else if (size == 0 && !is_stopped()) {
             input_ = input_state::finished;
             co_return;
-        }
-    }
-}
-
-/// Only about the first such line. With --jsonl, the parser reports these bytes.
-void producer::warn_about_lines(std::span<const record> batch) {
-    if (options_.records.cut != framing::lines || options_.jsonl || has_line_warning_)
-        return;
-    for (const record& each : batch) {
-        if (const std::string_view warning = line_warning(each.body); !warning.empty()) {
-            has_line_warning_ = true;
-            return says_.warning(fmt::format("line {} {}", each.line, warning));
         }
     }
 }
@@ -286,10 +279,10 @@ void producer::warn_about_lines(std::span<const record> batch) {
 /// Each batch is in the file of --rejects before any of it is sent.
 asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
     for (const record& each : batch) {
-        std::optional<line_fault> fault;
-        if (options_.jsonl && !each.too_large && !is_stopped()) {
-            fault = json_.read(each.body);
-            if (!fault && lacks_rung(json_.settings()))
+        std::optional<bad_record> fault;
+        if (!each.too_large && !is_stopped()) {
+            fault = check_record(each, options_.reading, json_);
+            if (!fault && is_jsonl() && lacks_rung(json_.settings()))
                 co_await add_rungs(messages_.start_for(&json_.settings()),
                                    messages_.priority_for(&json_.settings()));
         }
@@ -310,8 +303,8 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
         if (is_stopped())
             settle_unsubmitted(std::move(task), task_fate::unsent);
         else if (fault)
-            refuse_line(each.body, *fault, std::move(task));
-        else if (options_.jsonl)
+            refuse_record(*fault, std::move(task));
+        else if (is_jsonl())
             submit(json_.body(), std::move(task), &json_.settings());
         else
             submit(each.body, std::move(task));
@@ -320,8 +313,13 @@ asio::awaitable<void> producer::publish_records(std::span<const record> batch) {
 
 /// In input order: waits until all earlier tasks are settled.
 asio::awaitable<void> producer::reject_piece(const record& piece) {
-    while (tracker_.outstanding() > 0 || (rejects_.pending() >= congestion_size && !is_stopped()))
+    while (awaits_confirms() || awaits_results() ||
+           (rejects_.pending() >= congestion_size && !is_stopped()))
         co_await changed_.wait();
+    if (results_) { // what it has stopped waiting for comes first
+        tracker_.abandon();
+        results_->abandon();
+    }
     rejects_.settle_piece(piece);
 }
 
@@ -369,11 +367,34 @@ asio::awaitable<void> producer::await_room(std::size_t size) {
 
 /// Who reads our output may take his time, until we are told to end.
 asio::awaitable<void> producer::await_end() {
-    while (tracker_.outstanding() > 0 || (is_unread() && signals_.count() == 0))
+    while (awaits_confirms() || (is_unread() && signals_.count() == 0))
         co_await changed_.wait();
     const auto patient_until = clock::now() + reader_patience;
     while (is_unread() && clock::now() < patient_until)
         co_await changed_.wait_until(patient_until);
+}
+
+asio::awaitable<void> producer::await_results() {
+    results_->replies().report_outages();
+    while (awaits_results())
+        co_await changed_.wait();
+    const auto patient_until = clock::now() + reader_patience;
+    while (!results_->is_settled() && clock::now() < patient_until)
+        co_await changed_.wait_until(patient_until);
+    results_->abandon();
+    results_->stop_waiting();
+    co_await results_->replies().close();
+    co_await await_end(); // of a pipe that gets the --rejects
+}
+
+/// After a signal the confirms are still awaited, but --wait-timeout bounds the whole run.
+bool producer::awaits_confirms() const {
+    return tracker_.outstanding() > 0 &&
+           (!results_ || results_->is_waiting() || signals_.count() > 0);
+}
+
+bool producer::awaits_results() const {
+    return results_ && !results_->is_settled() && signals_.count() == 0;
 }
 
 } // namespace taskwire::tools::producer

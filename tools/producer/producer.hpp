@@ -6,14 +6,15 @@
 #include <console/rate_meter.hpp>
 #include <console/reporter.hpp>
 #include <console/status_ticker.hpp>
+#include <input/json_task.hpp>
 #include <io/descriptor.hpp>
 #include <io/end_signals.hpp>
 #include <io/output.hpp>
 #include <io/wake_up.hpp>
 #include <producer/doubtful_tasks.hpp>
-#include <producer/json_task.hpp>
 #include <producer/options.hpp>
 #include <producer/rejects_file.hpp>
+#include <producer/result_collector.hpp>
 #include <producer/results.hpp>
 #include <producer/tracker.hpp>
 #include <task_format/message_builder.hpp>
@@ -67,12 +68,14 @@ class producer {
     asio::awaitable<void> publish_bodies();
     asio::awaitable<void> publish_files();
     asio::awaitable<void> publish_stdin();
-    void warn_about_lines(std::span<const record> batch);
     asio::awaitable<void> publish_records(std::span<const record> batch);
     asio::awaitable<void> reject_piece(const record& piece);
     asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
     asio::awaitable<void> await_room(std::size_t size);
     asio::awaitable<void> await_end();
+    asio::awaitable<void> await_results();
+    bool awaits_confirms() const;
+    bool awaits_results() const;
     /// Body: a view, or a string, which is not copied if it is large.
     /// `overrides`: what the task's line of --jsonl sets, or null.
     template <class Body>
@@ -89,11 +92,13 @@ class producer {
     asio::awaitable<void> look_for_moved_tasks();
 
     bool is_full(std::size_t size) const;
+    bool is_jsonl() const { return options_.reading.format == input_format::jsonl; }
     bool is_stopped() const { return input_ == input_state::stopped; }
     bool is_unread() const { return (output_ && output_->pending() > 0) || rejects_.pending() > 0; }
 
     // producer_outcomes.cpp: outcomes, and the end
-    void refuse_line(std::string_view line, const line_fault& fault, tracked_task task);
+    std::uint64_t track(tracked_task task);
+    void refuse_record(const bad_record& why, tracked_task task);
     void refuse(std::string_view text, tracked_task task);
     void settle_unsubmitted(tracked_task task, task_fate fate);
     void check_errors();
@@ -137,6 +142,7 @@ class producer {
     std::optional<asio::posix::stream_descriptor> stdin_;
     std::optional<output> output_; // of --print
     rejects_file rejects_;
+    std::optional<result_collector> results_; // of --wait
 
     connection_watch watch_;
     client client_;
@@ -150,14 +156,14 @@ class producer {
 
     std::optional<std::uint64_t> total_; // tasks in the input, if known
     std::optional<clock::time_point> started_;
-    std::optional<rate_meter> rate_; // of settled tasks
-    std::uint64_t shown_ = 0;        // tasks settled when progress was shown last
+    std::optional<clock::time_point> released_; // the link
+    std::optional<rate_meter> rate_;            // of settled tasks
+    std::uint64_t shown_ = 0;                   // tasks settled when progress was shown last
     input_state input_ = input_state::reading;
     link_state link_ = link_state::needed;
     bool is_stdin_read_ = false; // to its end
     bool output_failed_ = false;
     bool has_bad_lines_ = false;
-    bool has_line_warning_ = false;
     bool blocked_ = false;
     bool overdue_ = false; // a task that was given up still fills the library's window
     int second_signal_ = 0;

@@ -22,28 +22,8 @@ constexpr std::chrono::seconds plain_interval{5};
 constexpr const char* run_again =
     "you can run the command again: nothing is lost, but some tasks may be published twice";
 
-std::string label(const tracked_task& task, input_kind input) {
-    switch (input) {
-    case input_kind::files:
-        return fmt::format("task {} ({})", task.number, task.file);
-    case input_kind::standard_input:
-        return fmt::format("task {} (line {})", task.number, task.line);
-    case input_kind::bodies:
-        break;
-    }
-    return fmt::format("task {}", task.number);
-}
-
 std::string count_of(std::uint64_t number) {
     return number == 1 ? "1 task" : fmt::format("{} tasks", number);
-}
-
-/// True if the message itself was refused, not because the connection is missing.
-bool is_about_message(const publish_outcome& outcome) {
-    return outcome.what() == publish_outcome::kind::refused &&
-           (outcome.code() == errc::string_too_long || outcome.code() == errc::name_refused ||
-            outcome.code() == errc::header_exceeds_frame_max ||
-            outcome.code() == errc::number_not_finite || outcome.code() == errc::window_full);
 }
 
 bool is_overdue(const publish_outcome& outcome) {
@@ -52,24 +32,29 @@ bool is_overdue(const publish_outcome& outcome) {
 
 } // namespace
 
+std::uint64_t producer::track(tracked_task task) {
+    if (results_)
+        results_->add(task);
+    return tracker_.add(std::move(task));
+}
+
 /// Settles a task that cannot be sent.
 void producer::refuse(std::string_view text, tracked_task task) {
-    complain(fmt::format("{}: {}", label(task, options_.input), text));
+    complain(fmt::format("{}: {}", label_of(task, options_.input), text));
     settle_unsubmitted(std::move(task), task_fate::refused);
     check_errors();
 }
 
-void producer::refuse_line(std::string_view line, const line_fault& fault, tracked_task task) {
-    has_bad_lines_ = has_bad_lines_ || !fault.is_too_large;
-    complain(
-        fmt::format("line {}, column {}: {}", task.line, column_of(line, fault.at), fault.text));
+void producer::refuse_record(const bad_record& why, tracked_task task) {
+    has_bad_lines_ = has_bad_lines_ || why.is_malformed;
+    complain(why.problem, why.remedy);
     settle_unsubmitted(std::move(task), task_fate::refused);
     check_errors();
 }
 
 void producer::settle_unsubmitted(tracked_task task, task_fate fate) {
     last_line_ = task.line;
-    tracker_.settle(tracker_.add(std::move(task)), fate);
+    tracker_.settle(track(std::move(task)), fate);
 }
 
 void producer::check_errors() {
@@ -118,7 +103,7 @@ void producer::settle(std::uint64_t key, task_fate fate) {
 task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
     using kind = publish_outcome::kind;
     const tracked_task& task = *tracker_.find(key);
-    const std::string who = label(task, options_.input);
+    const std::string who = label_of(task, options_.input);
     switch (outcome.what()) {
     case kind::confirmed:
         return task_fate::confirmed;
@@ -126,7 +111,7 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
         if (options_.exchange)
             complain(fmt::format(
                 "{}: exchange '{}' routes key '{}' to no queue ({})", who, *options_.exchange,
-                options_.jsonl ? task.routing_key : options_.routing_key, outcome.text()));
+                is_jsonl() ? task.routing_key : options_.routing_key, outcome.text()));
         else
             complain(fmt::format("{}: there is no queue '{}' ({})", who,
                                  task.routing_key.empty() ? options_.queue : task.routing_key,
@@ -151,11 +136,10 @@ task_fate producer::explain(std::uint64_t key, const publish_outcome& outcome) {
         complain(fmt::format("{}: {}", who, what.problem), what.remedy);
         return task_fate::refused;
     }
-    if (is_about_message(outcome)) {
-        const std::string header =
-            !options_.jsonl && outcome.code() == errc::header_exceeds_frame_max
-                ? messages_.describe_largest_header()
-                : std::string{};
+    if (is_message_refused(outcome) || outcome.code() == errc::window_full) {
+        const std::string header = !is_jsonl() && outcome.code() == errc::header_exceeds_frame_max
+                                       ? messages_.describe_largest_header()
+                                       : std::string{};
         complain(fmt::format("{}: {}", who, header.empty() ? outcome.text() : header));
         return task_fate::refused;
     }
@@ -191,6 +175,8 @@ void producer::on_lost(advice why) {
 /// In input order.
 void producer::on_settled(const tracked_task& task, task_fate fate) {
     const bool is_confirmed = fate == task_fate::confirmed;
+    if (results_) // it settles the task in the --rejects file
+        return results_->on_published(task, is_confirmed);
     if (is_confirmed && output_)
         output_->write(print_line(options_.print, task));
     rejects_.settle(task, is_confirmed);
@@ -257,6 +243,8 @@ void producer::on_signal(int number) {
     if (tracker_.outstanding() > 0)
         says_.info(fmt::format("waiting for {} to be confirmed; a second signal exits immediately",
                                count_of(tracker_.outstanding())));
+    if (results_)
+        results_->stop_waiting();
     stop();
 }
 
@@ -272,6 +260,9 @@ void producer::stop() {
 void producer::show_progress() {
     progress_.start({options_.shared.progress == progress_choice::plain, plain_interval},
                     [this](std::size_t width) {
+                        if (results_)
+                            return results_->is_waiting() ? results_->render_progress(total_, width)
+                                                          : "";
                         return link_ == link_state::released ? "" : render_progress(width);
                     });
 }
@@ -329,6 +320,7 @@ void producer::finish_outputs() {
 int producer::finish() {
     signals_.release();
     tracker_.abandon();
+    const result_counts results = results_ ? results_->finish() : result_counts{};
     finish_outputs();
     const task_counts& counts = tracker_.counts();
     const bool is_complete = input_ == input_state::finished;
@@ -337,14 +329,16 @@ int producer::finish() {
                                     .output_failed = output_failed_,
                                     .second_signal = second_signal_,
                                     .fault = fault_,
-                                    .has_bad_lines = has_bad_lines_});
+                                    .has_bad_lines = has_bad_lines_,
+                                    .results = results});
     says_.line().erase();
     if (!started_)
         return status;
     if (!is_complete)
         says_.info(describe_unread());
-    const auto elapsed =
-        std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - *started_);
+    const auto time_until = [start = *started_](clock::time_point end) {
+        return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);
+    };
     says_.plain(render(producer_summary{.confirmed = counts.confirmed,
                                         .returned = counts.returned,
                                         .nacked = counts.nacked,
@@ -352,8 +346,10 @@ int producer::finish() {
                                         .refused = counts.refused,
                                         .unsent = counts.unsent,
                                         .body_bytes = counts.confirmed_bytes,
-                                        .elapsed = elapsed}),
+                                        .elapsed = time_until(released_.value_or(clock::now()))}),
                 status != 0);
+    if (results_)
+        says_.plain(render(results, time_until(clock::now())), status != 0);
     return status;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <producer/records.hpp>
+#include <input/input_reader.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -9,6 +9,6 @@ namespace taskwire::tools::producer {
 
 /// The number of records in a regular file from its current position, which does not change.
 /// Nothing if it is not a regular file, or so large that counting would take long.
-std::optional<std::uint64_t> count_records(int descriptor, const record_options& options);
+std::optional<std::uint64_t> count_records(int descriptor, const input_options& options);
 
 } // namespace taskwire::tools::producer

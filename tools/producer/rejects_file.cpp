@@ -89,11 +89,18 @@ void rejects_file::open(const producer_options& options, const asio::any_io_exec
     to_->on_taken(tell_.on_taken);
 }
 
-void rejects_file::hold(std::span<const record> batch) {
-    if (!kept_ || full_ || batch.empty())
+void rejects_file::hold(const record_batch& batch) {
+    if (to_)
+        preamble_ += batch.preamble;
+    if (kept_ && !batch.preamble.empty()) {
+        full_ = kept_->read_preamble(batch.preamble);
+        used_ = kept_->added();
+    }
+    if (!kept_ || full_ || batch.records.empty())
         return;
-    const record& first = batch.front();
-    const std::uint64_t size = batch.back().at + batch.back().framed.size() - first.at;
+    const record& first = batch.records.front();
+    const record& last = batch.records.back();
+    const std::uint64_t size = last.at + last.framed.size() - first.at;
     shift_ = kept_->added() - first.at;
     full_ = kept_->read(first.at, {first.framed.data(), size});
 }
@@ -117,13 +124,20 @@ void rejects_file::settle(const tracked_task& task, bool is_confirmed) {
 }
 
 void rejects_file::append(std::string_view task) {
-    if (to_)
-        to_->write(task);
+    write_to_stream(task);
     if (!kept_)
         return;
     if (const std::error_code fault = kept_->append(task))
         lose_task(fault);
     used_ = kept_->added();
+}
+
+void rejects_file::write_to_stream(std::string_view bytes) {
+    if (!to_)
+        return;
+    if (!preamble_.empty())
+        to_->write(std::exchange(preamble_, {}));
+    to_->write(bytes);
 }
 
 void rejects_file::lose_task(std::error_code why) {
@@ -132,8 +146,7 @@ void rejects_file::lose_task(std::error_code why) {
 }
 
 void rejects_file::settle_piece(const record& piece) {
-    if (to_)
-        to_->write(piece.framed);
+    write_to_stream(piece.framed);
     if (!kept_)
         return;
     if (piece.begins && !full_)

@@ -1,17 +1,16 @@
 #pragma once
 
+#include <input/record.hpp>
 #include <io/output.hpp>
 #include <io/unique_fd.hpp>
 #include <producer/kept_input.hpp>
 #include <producer/options.hpp>
-#include <producer/records.hpp>
 #include <producer/tracker.hpp>
 
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -39,7 +38,8 @@ class rejects_file {
     /// A pipe does not give again what was read from it: what is not sent belongs here, too.
     bool keeps_unsent() const { return is_open() && is_from_pipe_; }
 
-    void hold(std::span<const record> batch);
+    /// A preamble, such as a CSV header, is kept if any task is.
+    void hold(const record_batch& batch);
     void remember(const record& from, tracked_task& task);
     void settle(const tracked_task& task, bool is_confirmed);
     /// A piece of a record that is too large for memory. All earlier tasks must be settled.
@@ -58,6 +58,7 @@ class rejects_file {
 
   private:
     void append(std::string_view task);
+    void write_to_stream(std::string_view bytes);
     void lose_task(std::error_code why);
     struct held_task {
         std::uint64_t number = 0;
@@ -69,6 +70,7 @@ class rejects_file {
 
     handlers tell_;
     bool is_from_pipe_ = false;
+    std::string preamble_; // for a stream, until the first task follows it
     unique_fd file_;
     std::optional<output> to_;
     std::optional<kept_input> kept_;

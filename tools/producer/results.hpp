@@ -1,16 +1,42 @@
 #pragma once
 
+#include <broker/advice.hpp>
+#include <console/summary.hpp>
+#include <input/json_task.hpp>
 #include <producer/options.hpp>
 #include <producer/tracker.hpp>
+#include <task_format/reply.hpp>
 
 #include <optional>
 #include <string>
 
-/// The results of a run: lines on stdout, an exit status.
+/// The results of a run: messages about its tasks, lines on stdout, an exit status.
 namespace taskwire::tools::producer {
+
+inline constexpr const char* too_large = "it is larger than --max-size";
+
+/// "task 3 (line 4)"
+std::string label_of(const tracked_task& task, input_kind input);
+
+/// Why a record is not a task.
+struct bad_record {
+    std::string problem;
+    std::string remedy = {};
+    bool is_malformed = true; // false: only too large
+};
+
+/// With --jsonl, `json` then has the task.
+std::optional<bad_record> check_record(const record& from, const input_options& reading,
+                                       json_task_reader& json);
+
+advice advise_on_input(const input_fault& fault, const input_options& reading);
 
 /// The line of --print for a confirmed task, with its newline; "" for none.
 std::string print_line(print_choice choice, const tracked_task& task);
+
+/// The line of --wait --print json, with its newline.
+std::string result_line(const tracked_task& task, const reply_status& status,
+                        std::string_view output);
 
 /// What decides the exit status of a run.
 struct run_end {
@@ -19,7 +45,8 @@ struct run_end {
     bool output_failed = false;          // stdout or --rejects could not be written
     int second_signal = 0;               // 0 = none
     std::optional<exit_code> fault = {}; // a fault that stopped the run
-    bool has_bad_lines = false;          // of --jsonl
+    bool has_bad_lines = false;          // of --jsonl, --csv or --records
+    result_counts results = {};          // of --wait
 };
 
 int exit_status(const run_end& end);

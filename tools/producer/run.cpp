@@ -4,6 +4,7 @@
 #include <cli/help.hpp>
 #include <cli/usage_error.hpp>
 #include <io/descriptor.hpp>
+#include <producer/dry_run.hpp>
 #include <producer/options.hpp>
 #include <producer/producer.hpp>
 
@@ -24,6 +25,8 @@ void check_standard_descriptors(const producer_options& options) {
         throw usage_error("stdin is closed; give a BODY or --file, or pipe tasks to stdin");
     if (options.print != print_choice::none && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; the lines of --print would be lost");
+    if (options.waits && was_closed(STDOUT_FILENO))
+        throw usage_error("stdout is closed; the results of --wait would be lost");
 }
 
 /// Called before anything is published: half of the files would be worse than none.
@@ -60,11 +63,16 @@ int run(const invocation& call) {
         options.rejects.clear();            // a run without tasks would empty that file
     }
     check_standard_descriptors(options);
-    const connect_options to = resolve(options.shared, call.tool);
+    const connect_options to =
+        options.is_dry_run ? connect_options{} : resolve(options.shared, call.tool);
     check_files(options);
     console out(call.tool, options.shared, to);
     if (is_terminal)
         out.says.info("stdin is a terminal, so no tasks are read");
+    if (options.is_dry_run) {
+        out.line.detach(); // the event loop does not run
+        return dry_run(options, out.says);
+    }
     return producer(out.io, options, to, out.says).run();
 }
 

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -15,9 +16,17 @@
 
 namespace taskwire::tools::scheduling {
 
-enum class destination { work_queue, retry_queue, failed_queue };
+enum class destination {
+    // for copies of the task
+    work_queue,
+    retry_queue,
+    failed_queue,
+    // for its results
+    next_queue,
+    reply_queue,
+};
 
-/// A message that must be confirmed before a task is acknowledged: a copy of that task.
+/// A message that must be confirmed before a task is acknowledged: a copy of it, or a result.
 struct outgoing {
     destination to = destination::work_queue;
     std::chrono::milliseconds retry_queue{0}; // its delay
@@ -31,6 +40,10 @@ struct outgoing {
     std::optional<delay_note> delay = {};
     /// The copy is a delayed task that starts after this time; its retry queue is only the first.
     std::optional<std::chrono::milliseconds> starts_in = {};
+
+    std::shared_ptr<const run_result> result = {}; // set if it is not a copy
+    std::size_t position = 0;                      // in run_output::next_tasks
+    unsigned refusal_count = 0;                    // kept by the outbox
 };
 
 /// What the scheduler asks its driver to do. A comment names the input that reports the result.

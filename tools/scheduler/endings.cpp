@@ -1,6 +1,8 @@
 // The scheduler, from the outcome of a task through the outbox to its acknowledgement.
 #include <scheduler/scheduler.hpp>
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
@@ -10,18 +12,22 @@ namespace {
 /// Then a task that is handed back is requeued instead: a worker that exits must not wait long.
 constexpr std::chrono::seconds hand_back_time_max{5};
 
+/// So many tasks for the next queue are in the outbox at a time.
+constexpr std::size_t chained_window = 256;
+
 } // namespace
 
 // --- into the outbox
 
-/// The task is acknowledged once the broker has confirmed all `messages`. Until then it keeps its
-/// slot, so a broker that accepts nothing slows the worker down.
+/// The task is acknowledged once the broker has confirmed `copies` and its results. Until then it
+/// keeps its slot, so a broker that accepts nothing slows the worker down.
 void scheduler::complete(task& which, task_end end, run_result result,
-                         std::vector<outgoing> messages) {
-    enter(which, state::completing{which.slot().value_or(0), end, std::move(result)});
+                         std::vector<outgoing> copies) {
+    enter(which,
+          state::completing{which.slot().value_or(0), end, std::move(result), !copies.empty()});
     const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
     const time_point until = is_hurried ? now_ + stop_grace : never;
-    publish(which, std::move(messages), {until, until});
+    publish(which, std::move(copies), {until, until});
 }
 
 /// As a copy at the end of the queue, because a requeue can count as a failed delivery.
@@ -68,30 +74,77 @@ void scheduler::on_outbox_result(const outbox::result& result) {
 }
 
 void scheduler::on_completed(task& which, const outbox::result& result) {
-    const auto& completed = std::get<state::completing>(which.state);
-    const std::optional<int> exit_status = completed.result.exit_status;
-    const auto report = [&](task_event&& event) {
-        event.error = completed.result.error;
-        event.exit_status = exit_status;
-        emit(which, std::move(event));
-    };
+    auto& attempt = std::get<state::completing>(which.state);
+    const std::optional<int> exit_status = attempt.result.exit_status;
+    if (result.is_refused && !which.abandoned_as)
+        return on_result_refused(which, attempt, result.until);
     if (!result.is_confirmed) {
-        if (!which.abandoned_as)
-            report({.kind = event_kind::not_kept});
+        if (!which.abandoned_as) {
+            emit(which,
+                 {.kind = attempt.awaits_copy ? event_kind::not_kept : event_kind::result_not_sent,
+                  .error = attempt.result.error,
+                  .exit_status = exit_status});
+        }
         return finish(which, {which.abandoned_as.value_or(task_outcome::handed_back)}, exit_status);
     }
-    const task_end end = result.is_redirected
-                             ? task_end{task_outcome::failed, completed.end.wall_time}
-                             : completed.end;
-    const std::uint64_t next_attempt = which.facts.identity.attempt + 1;
-    if (end.outcome == task_outcome::failed)
-        report({.kind = event_kind::kept});
-    if (end.outcome == task_outcome::retried) {
-        report({.kind = event_kind::retried, .count = next_attempt, .time = end.retry_in});
+    if (result.is_redirected)
+        attempt.end = {task_outcome::failed, attempt.end.wall_time};
+    if (std::exchange(attempt.awaits_copy, false))
+        on_copied(which, attempt);
+    publish_results(which, attempt, result.until);
+}
+
+void scheduler::on_copied(task& which, const state::completing& attempt) {
+    task_event event{.kind = event_kind::kept,
+                     .error = attempt.result.error,
+                     .exit_status = attempt.result.exit_status};
+    if (attempt.end.outcome == task_outcome::retried) {
+        event.kind = event_kind::retried;
+        event.count = which.facts.identity.attempt + 1;
+        event.time = attempt.end.retry_in;
         if (options_.awaits_retries)
-            expected_.add(which.facts.id, next_attempt, now_ + end.retry_in);
+            expected_.add(which.facts.id, event.count, now_ + event.time);
     }
-    finish(which, end, exit_status);
+    emit(which, std::move(event));
+}
+
+/// Puts the next results into the outbox, or ends the task if there are none left.
+void scheduler::publish_results(task& which, state::completing& attempt, outbox::deadlines until) {
+    const std::size_t chained_count =
+        attempt.result.output ? attempt.result.output->next_tasks.size() : 0;
+    const std::size_t count = std::min(chained_count - attempt.chained_count, chained_window);
+    const bool replies = which.facts.wants_reply && attempt.end.outcome != task_outcome::retried &&
+                         !attempt.has_replied;
+    if (count == 0 && !replies)
+        return finish(which, attempt.end, attempt.result.exit_status);
+    const auto result = std::make_shared<const run_result>(attempt.result);
+    std::vector<outgoing> messages;
+    while (messages.size() < count)
+        messages.push_back(
+            {.to = destination::next_queue, .result = result, .position = attempt.chained_count++});
+    if (messages.empty()) {
+        attempt.has_replied = true;
+        messages.push_back({.to = destination::reply_queue, .result = result});
+    }
+    publish(which, std::move(messages), until);
+}
+
+/// A task that has succeeded fails instead, so that it is kept. One that has failed is kept
+/// already, and replies without its output, or not at all.
+void scheduler::on_result_refused(task& which, state::completing& attempt,
+                                  outbox::deadlines until) {
+    if (attempt.end.outcome == task_outcome::done) {
+        return fail(which,
+                    {.status = run_status::failed,
+                     .wall_time = attempt.end.wall_time,
+                     .error = std::string("unfit as a result: the broker refused ") +
+                              (attempt.has_replied ? "the reply" : "a task for the next queue"),
+                     .stderr_tail = attempt.result.stderr_tail,
+                     .may_succeed = false});
+    }
+    const auto output = std::exchange(attempt.result.output, nullptr);
+    attempt.has_replied = !output || output->bytes.empty();
+    publish_results(which, attempt, until);
 }
 
 void scheduler::on_postponed(task& which, bool is_confirmed) {

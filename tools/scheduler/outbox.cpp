@@ -5,10 +5,17 @@
 
 namespace taskwire::tools::scheduling {
 
+namespace {
+
+/// A queue also refuses messages for a moment while its node stops.
+constexpr unsigned refusal_count_max = 3;
+
+} // namespace
+
 std::optional<outbox::result> outbox::put(delivery_number task, std::vector<outgoing> messages,
                                           deadlines until) {
     if (messages.empty() || is_forbidden_)
-        return result{task, messages.empty()};
+        return result{.task = task, .is_confirmed = messages.empty(), .until = until};
     entry& added = entries_.insert_or_assign(task, entry{until}).first->second;
     for (outgoing& each : messages)
         send(task, added, std::move(each));
@@ -43,7 +50,8 @@ void outbox::remove(delivery_number task) {
 }
 
 outbox::result outbox::conclude(delivery_number task, bool is_confirmed) {
-    const result concluded{task, is_confirmed, entries_.at(task).is_redirected};
+    const entry& of = entries_.at(task);
+    const result concluded{task, is_confirmed, of.is_redirected, of.is_refused, of.until};
     remove(task);
     return concluded;
 }
@@ -61,6 +69,11 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
         if (of.in_flight_count == 0 && of.refused.empty())
             return {conclude(task, true)};
         break;
+    case publish_result::refused:
+        of.is_refused = ++message.refusal_count == refusal_count_max;
+        if (of.is_refused)
+            return {conclude(task, false)};
+        [[fallthrough]];
     case publish_result::failed:
         of.refused.push_back(std::move(message));
         if (of.retry_at == never)

@@ -12,6 +12,7 @@ namespace taskwire::tools::scheduling {
 enum class publish_result {
     confirmed,      // and not returned: a queue has the message
     failed,         // another try may succeed
+    refused,        // this result will probably never be accepted, but other messages will
     no_retry_queue, // it is missing and cannot be declared, or the message is too large for it
     forbidden,      // no message will be accepted, so the worker must stop
 };
@@ -32,6 +33,8 @@ class outbox {
         delivery_number task = 0;
         bool is_confirmed = false;  // all of its messages
         bool is_redirected = false; // to the failed queue, for lack of a retry queue
+        bool is_refused = false;    // a message, several times
+        deadlines until = {};       // as they were last
     };
     using results = std::vector<result>;
 
@@ -62,6 +65,7 @@ class outbox {
         time_point retry_at = never;
         backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
         bool is_redirected = false;
+        bool is_refused = false;
 
         time_point gives_up_at() const {
             return in_flight_count > 0 ? until.confirm_until : until.retry_until;

@@ -141,7 +141,7 @@ void scheduler::fail(task& which, run_result result) {
         emit(which, {.kind = event_kind::dropped,
                      .error = result.error,
                      .exit_status = result.exit_status});
-        return finish(which, end, result.exit_status);
+        return complete(which, end, std::move(result), {});
     case failure_action::retry:
         end.outcome = task_outcome::retried;
         end.retry_in = policy.add_jitter(next.delay, std::hash<std::string>{}(which.facts.id));

@@ -1,8 +1,11 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 namespace taskwire::tools::scheduling {
 
@@ -16,6 +19,12 @@ enum class run_status {
     not_now,     // the task has not started, and goes back to its queue
 };
 
+/// What a run has printed for --reply or --then.
+struct run_output {
+    std::string bytes;
+    std::vector<std::string_view> next_tasks; // parts of `bytes`; none unless the run has succeeded
+};
+
 /// How a run has ended.
 struct run_result {
     run_status status = run_status::done;
@@ -27,6 +36,7 @@ struct run_result {
     bool died_of_stop = false; // by a signal that the worker may have received, too
     /// Until the next attempt, if there is one, instead of the retry policy's delay.
     std::optional<std::chrono::milliseconds> requested_delay = {};
+    std::shared_ptr<const run_output> output = {}; // null if it was printed as usual
 };
 
 inline bool is_success(const run_result& result) {

@@ -227,13 +227,16 @@ class scheduler {
     void count_for_breaker(std::size_t queue, const task_end& end);
 
     // endings.cpp: from an outcome to the acknowledgement
-    void complete(task& which, task_end end, run_result result, std::vector<outgoing> messages);
+    void complete(task& which, task_end end, run_result result, std::vector<outgoing> copies);
     void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for);
     void give_up(task& which);
     void publish(task& which, std::vector<outgoing> messages, outbox::deadlines until);
     void on_outbox_result(const outbox::result& result);
     void on_postponed(task& which, bool is_confirmed);
     void on_completed(task& which, const outbox::result& result);
+    void on_copied(task& which, const state::completing& attempt);
+    void on_result_refused(task& which, state::completing& attempt, outbox::deadlines until);
+    void publish_results(task& which, state::completing& attempt, outbox::deadlines until);
     void on_returned(task& which, bool is_confirmed);
     void finish(task& which, task_end end, std::optional<int> exit_status = {});
     task_outcome finish_unclaimed(task& which, task_outcome outcome);

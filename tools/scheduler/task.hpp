@@ -51,11 +51,15 @@ struct signalled {
     time_point at = {};
     run_result result = {};
 };
-/// The attempt has a result.
+/// The attempt has a result. Its messages go out in this order, each kind once those before it are
+/// confirmed: a copy if it has failed, the tasks for the next queue, the reply.
 struct completing {
     std::size_t slot = 0;
     task_end end = {};
     run_result result = {};
+    bool awaits_copy = false;
+    std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
+    bool has_replied = false;
 };
 /// It is being handed back to its queue.
 struct returning {};

@@ -71,6 +71,7 @@ enum class event_kind {
     kept,              // `error`; in the failed queue
     dropped,           // `error`
     not_kept,          // `error`; no queue accepts its copy
+    result_not_sent,   // its reply or its chained tasks are not confirmed, so it runs again
     stop_asked,        // `error`: why the command or the retry policy stops the worker
     command_unusable,  // `error`; it would fail for every task
 

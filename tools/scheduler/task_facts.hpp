@@ -20,6 +20,7 @@ struct task_facts {
     std::string lease = {}; // the lease queue that it has come back from, if any
     delay_left delay = {};
     bool fits_batch = true; // its body can be told from the others
+    bool wants_reply = false;
     /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
     bool extends_timeout = true;
 };

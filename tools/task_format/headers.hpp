@@ -54,6 +54,14 @@ inline constexpr std::string_view lease_turn_header = "task-lease-turn";
 /// The markers of the last few runs of `failed` that published the task, newest first.
 inline constexpr std::string_view seen_by_header = "task-seen-by";
 
+// Set on a reply, besides call_error_header. They lack the prefix, because a worker may take a
+// reply as a new task.
+
+inline constexpr std::string_view reply_task_id_header = "reply-task-id";
+inline constexpr std::string_view reply_status_header = "reply-status";
+inline constexpr std::string_view reply_attempt_header = "reply-attempt";
+inline constexpr std::string_view reply_stderr_header = "reply-stderr";
+
 /// Set by RabbitMQ.
 namespace broker_headers {
 

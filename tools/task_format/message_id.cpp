@@ -74,6 +74,12 @@ std::string uuid_source::next() {
     return make_uuid_v7(static_cast<std::uint64_t>(ms), random);
 }
 
+std::string chained_id(std::string_view parent, std::uint64_t position) {
+    constexpr std::size_t parent_size_max = 128;
+    return (parent.size() > parent_size_max ? sha256_hex(parent) : std::string(parent)) + "." +
+           std::to_string(position);
+}
+
 std::string sha256_hex(std::string_view body) {
     std::array<std::uint8_t, EVP_MAX_MD_SIZE> digest{};
     unsigned size = 0;

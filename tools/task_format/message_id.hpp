@@ -30,6 +30,10 @@ class uuid_source {
     std::size_t used_ = pool_.size();
 };
 
+/// `PARENT.POSITION`, the id of a task that another one has printed. If that is long, a hash stands
+/// for the parent, so that a chain can have any length.
+std::string chained_id(std::string_view parent, std::uint64_t position);
+
 /// The SHA-256 of `body` in 64 lower-case hexadecimal digits: the same task has the same id on
 /// every run. Errors: throws std::runtime_error if OpenSSL refuses.
 std::string sha256_hex(std::string_view body);

@@ -118,4 +118,14 @@ std::vector<planned_queue> plan_retry_queues(const std::string& queue,
     return result;
 }
 
+planned_queue plan_reply_queue(const std::string& queue, const std::string& id) {
+    constexpr std::chrono::milliseconds unused_time_max = std::chrono::hours{24};
+    const std::string suffix = ".reply." + id;
+    const bool fits = !queue.empty() && queue.size() + suffix.size() <= name_size_max;
+    table arguments;
+    arguments.append("x-queue-type", "classic");
+    arguments.append("x-expires", std::int64_t{unused_time_max.count()});
+    return {(fits ? queue : "taskwire") + suffix, std::move(arguments)};
+}
+
 } // namespace taskwire::tools

@@ -86,4 +86,9 @@ planned_queue plan_lease(const std::string& queue, const std::string& id,
 /// True if `name` is the name of a lease queue of `queue`.
 bool is_lease_of(const std::string& queue, std::string_view name);
 
+/// `QUEUE.reply.<id>`, for one run of a producer; `queue` is "" if it publishes to an exchange. The
+/// broker deletes it after a day without a consumer. It is a classic queue, because each new name
+/// of a quorum queue takes memory until the broker restarts.
+planned_queue plan_reply_queue(const std::string& queue, const std::string& id);
+
 } // namespace taskwire::tools

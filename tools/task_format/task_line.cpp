@@ -74,6 +74,20 @@ void append_originals(std::string& out, const spec::basic::properties& propertie
         add("headers", headers.view().bytes());
 }
 
+void append_task_members(std::string& out, const spec::basic::properties& properties,
+                         const table& headers, std::string_view body) {
+    const auto add = [&out](std::string_view name, const auto& value) {
+        if (value)
+            append_value(start_member(out, name), *value);
+    };
+    append_body_member(out, body);
+    add("id", message_id_of(properties));
+    visit_shown_properties(properties, add);
+    add("timestamp", properties.timestamp);
+    if (!headers.empty())
+        append_headers(out, headers);
+}
+
 } // namespace
 
 void append_originals_member(std::string& out, const spec::basic::properties& properties) {
@@ -94,27 +108,25 @@ void append_body_member(std::string& out, std::string_view body) {
 
 void append_task_line(std::string& out, const delivery& task,
                       std::initializer_list<std::pair<std::string_view, std::string_view>> extras) {
-    const auto add = [&out](std::string_view name, const auto& value) {
-        if (value)
-            append_value(start_member(out, name), *value);
-    };
     const spec::basic::properties properties = task.properties();
     const table headers = shown_headers(properties);
     out += '{';
     for (const auto& [name, value] : extras)
         append_value(start_member(out, name), value);
-    append_body_member(out += extras.size() > 0 ? "," : "", task.body());
-    add("id", message_id_of(properties));
-    visit_shown_properties(properties, add);
-    add("timestamp", properties.timestamp);
-    if (!headers.empty())
-        append_headers(out, headers);
+    append_task_members(out += extras.size() > 0 ? "," : "", properties, headers, task.body());
     start_member(out, "delivery") += '{';
     append_value(start_member(out, "exchange"), task.exchange());
     append_value(start_member(out, "routing_key"), task.routing_key());
     append_json(start_member(out, "redelivered"), task.redelivered());
     append_originals(out, properties, headers);
     out += "}}";
+}
+
+void append_task_line(std::string& out, const spec::basic::properties& properties,
+                      std::string_view body) {
+    append_task_members(out += '{', properties, shown_headers(properties), body);
+    append_originals_member(out, properties);
+    out += '}';
 }
 
 } // namespace taskwire::tools

@@ -22,6 +22,10 @@ void append_task_line(
     std::string& out, const delivery& task,
     std::initializer_list<std::pair<std::string_view, std::string_view>> extras = {});
 
+/// The same for a task that has not been published.
+void append_task_line(std::string& out, const spec::basic::properties& properties,
+                      std::string_view body);
+
 /// Appends `,"delivery":{…}` with only those originals; nothing if none is needed.
 void append_originals_member(std::string& out, const spec::basic::properties& properties);
 

@@ -33,16 +33,17 @@ std::string render_definitions(const std::vector<planned_queue>& queues, const s
 }
 
 /// rabbitmqctl may run as another user, in another folder, and not every version reads stdin. A
-/// worker itself declares leases and the queue of the roll call. It asks how many tasks a rung
-/// holds: by basic.get if it seems to be empty, and from RabbitMQ 4.3 on only who has a right on a
-/// queue may ask at all (check_any_resource_access_permitted in rabbit_channel.erl).
+/// worker itself declares leases and the queue of the roll call, and a producer its reply queue. A
+/// worker asks how many tasks a rung holds: by basic.get if it seems to be empty, and from
+/// RabbitMQ 4.3 on only who has a right on a queue may ask at all
+/// (check_any_resource_access_permitted in rabbit_channel.erl).
 std::string render_commands(const std::vector<planned_queue>& queues, const tenant& whose) {
     std::vector<std::string> configured;
     std::vector<std::string> read;
     for (const auto& [work, failed] : whose.queues) {
         const std::string queue = quoted_for_pattern(work);
-        configured.push_back(fmt::format(R"(^{}\.(lease\..+|roll-call|paused)$)", queue));
-        read.push_back(fmt::format(R"(^({0}|{1}|{0}\.((retry|lease)\..+|roll-call))$)", queue,
+        configured.push_back(fmt::format(R"(^{}\.((lease|reply)\..+|roll-call|paused)$)", queue));
+        read.push_back(fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call))$)", queue,
                                    quoted_for_pattern(failed)));
     }
     const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));

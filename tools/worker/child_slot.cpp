@@ -86,9 +86,11 @@ void child_slot::execute(const child_action::end_run& request) {
     if (request.fault && !run_->diagnosis.empty())
         end.stderr_last_line = run_->diagnosis;
     const child_answer answer = std::exchange(run_->answer, {}).value_or(child_answer{});
-    const scheduling::run_result result =
+    scheduling::run_result result =
         request.fault ? judge_fault(*request.fault, std::move(end), answer.message, options)
                       : judge_answer(answer, std::move(end), options);
+    if (run_->captured)
+        result = run_->captured->finish(std::move(result));
     context_.watchdog.on_command_end();
     const auto printed = std::exchange(run_->is_sent, false) ? std::move(output_) : nullptr;
     if (!printed)
@@ -180,6 +182,8 @@ void child_slot::execute(child_action::send_request /*request*/) {
                    options.queues[run_->label.queue.value_or(0)].name, options);
     scanner_.expect(ticket);
     run_->is_sent = true;
+    if (output_capture::is_needed(options, *run_->task))
+        run_->captured.emplace(options);
     input_.send(request_);
     if (request_.capacity() > kept_request_size_max)
         std::string().swap(request_);
@@ -229,8 +233,12 @@ void child_slot::execute(child_action::terminate request) {
 // --- what the child does
 
 void child_slot::on_stdout(const answer_scanner::result& scanned) {
-    if (!scanned.output.empty())
+    if (run_ && run_->is_sent && run_->captured) {
+        if (!run_->captured->take(scanned.output))
+            return call(&child_supervisor::abort_run);
+    } else if (!scanned.output.empty()) {
         output().take(output_stream::standard_output, scanned.output);
+    }
     if (scanned.answer && run_) {
         child_.drain_stderr(); // what it wrote before the answer belongs to this run
         run_->answer = scanned.answer;

@@ -6,6 +6,7 @@
 #include <process/input_pipe.hpp>
 #include <process/output_tail.hpp>
 #include <scheduler/child_supervisor.hpp>
+#include <worker/output_capture.hpp>
 #include <worker/runner.hpp>
 #include <worker/task_output.hpp>
 
@@ -60,6 +61,7 @@ class child_slot {
     struct run_state {
         std::shared_ptr<const delivery> task;
         run_label label;
+        std::optional<output_capture> captured = {}; // its stdout
         bool is_terminated = false;
         std::optional<child_answer> answer = {};
         std::string diagnosis = {}; // if the child waits for input instead

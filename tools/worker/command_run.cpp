@@ -60,6 +60,42 @@ std::vector<std::string> command_run::variables_for(std::string_view metadata) {
     return variables;
 }
 
+/// Returns the result of the run if it cannot start.
+std::optional<scheduling::run_result> command_run::make_arguments(const delivery& task,
+                                                                  child_spec& spec) {
+    const worker_options& options = context_.options;
+    const auto unfit = [](std::string error) {
+        return scheduling::run_result{.status = scheduling::run_status::failed,
+                                      .error = std::move(error),
+                                      .exit_status = status_not_executable,
+                                      .may_succeed = false};
+    };
+    if (options.reads_fields) {
+        const auto warn = [this](const std::string& text) {
+            context_.log.warning_once("field variables", text);
+        };
+        if (const std::string fault = read_fields(task.body(), options.command,
+                                                  !options.body_placeholder.empty(), warn, fields_);
+            !fault.empty())
+            return unfit("unfit for --fields: " + fault);
+    }
+    if (wants_file(options.command, options.body_placeholder)) {
+        if (const system_failure why =
+                file_.write(context_.family->file_prefix(), spec.body, spec.body_end)) {
+            return to_run_result({.how = ending::could_not_start,
+                                  .error = why.error,
+                                  .failed_call = std::string(why.call)},
+                                 options.stop_codes);
+        }
+    }
+    const std::string id = file_name_of(info_.id);
+    const placeholder_values values{task.body(),   file_.path(), id,
+                                    info_.attempt, info_.slot,   fields_.placeholders};
+    const std::string fault =
+        substitute(options.command, options.body_placeholder, values, spec.argv);
+    return fault.empty() ? std::nullopt : std::optional(unfit("unfit as an argument: " + fault));
+}
+
 void command_run::start(const run_request& request) {
     const held_delivery& first = *request.tasks.front();
     const delivery& task = *first.message;
@@ -75,34 +111,21 @@ void command_run::start(const run_request& request) {
     const bool lacks_newline = options.final_newline && !task.body().ends_with('\n');
     spec.body = options.batch_size ? batch : task.body();
     spec.body_end = lacks_newline && !options.batch_size ? "\n" : "";
-    if (wants_file(options.command, options.body_placeholder)) {
-        if (const system_failure why =
-                file_.write(context_.family->file_prefix(), spec.body, spec.body_end)) {
-            return on_end_(to_run_result({.how = ending::could_not_start,
-                                          .error = why.error,
-                                          .failed_call = std::string(why.call)},
-                                         options.stop_codes));
-        }
-    }
-    const std::string id = file_name_of(info_.id);
-    const placeholder_values values{task.body(), file_.path(), id, info_.attempt, info_.slot};
-    if (const std::string fault =
-            substitute(options.command, options.body_placeholder, values, spec.argv);
-        !fault.empty()) {
-        return on_end_({.status = scheduling::run_status::failed,
-                        .error = "unfit as an argument: " + fault,
-                        .exit_status = status_not_executable,
-                        .may_succeed = false});
-    }
+    if (const auto failure = make_arguments(task, spec))
+        return on_end_(*failure);
     std::vector<std::string> variables = variables_for(metadata);
     if (options.batch_size)
         variables.push_back("TASK_BATCH_SIZE=" + std::to_string(request.tasks.size()));
     if (options.passed_url)
         variables.push_back("AMQP_URL=" + *options.passed_url);
     spec.environment = child_environment(environ, variables);
+    if (options.reads_fields)
+        set_field_variables(fields_, spec.environment);
     spec.metadata = metadata;
     spec.timeout = options.timeout;
     spec.kill_after = options.kill_after;
+    if (output_capture::is_needed(options, task))
+        captured_.emplace(options);
     open_output(spec, label_of(first, request.slot));
     spec.family = context_.family;
     context_.watchdog.on_command_start();
@@ -127,7 +150,9 @@ void command_run::on_child_end(const child_result& result) {
             "a command left a background process that keeps its stdout or stderr open; redirect "
             "that output, or each such task takes longer");
     }
-    const scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
+    scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
+    if (captured_)
+        how = captured_->finish(std::move(how));
     child_ = {}; // it owns the result
     // A terminated command can still exit with 0, but its task is not acknowledged, and its output
     // may never be written.
@@ -142,7 +167,12 @@ void command_run::open_output(child_spec& spec, const run_label& label) {
         if (const auto self = weak.lock())
             self->child_.read_on();
     });
-    spec.sink = std::bind_front(&task_output::take, output_.get());
+    spec.sink = [this](output_stream which, std::string_view bytes) {
+        if (!captured_ || which != output_stream::standard_output)
+            output_->take(which, bytes);
+        else if (!captured_->take(bytes))
+            child_.terminate();
+    };
     spec.may_read = std::bind_front(&task_output::may_take, output_.get());
     spec.notice = [this, label](child_notice notice) {
         context_.on_event(

@@ -2,7 +2,9 @@
 
 #include <process/body_file.hpp>
 #include <process/child.hpp>
+#include <worker/output_capture.hpp>
 #include <worker/runner.hpp>
+#include <worker/task_fields.hpp>
 #include <worker/task_info.hpp>
 #include <worker/task_output.hpp>
 
@@ -12,6 +14,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +41,7 @@ class command_run : public std::enable_shared_from_this<command_run> {
     void kill() const { child_.send(SIGKILL); }
 
   private:
+    std::optional<scheduling::run_result> make_arguments(const delivery& task, child_spec& spec);
     std::vector<std::string> variables_for(std::string_view metadata);
     void on_child_end(const child_result& result);
     task_info info_of(const held_delivery& task, const run_request& request) const;
@@ -51,6 +55,8 @@ class command_run : public std::enable_shared_from_this<command_run> {
     body_file metadata_file_;
     body_file file_; // if an argument names it
     std::unique_ptr<task_output> output_;
+    task_fields fields_;
+    std::optional<output_capture> captured_; // its stdout
     child child_;
     bool is_terminated_ = false;
 };

@@ -31,15 +31,9 @@ copy_publisher::copy_publisher(carrier& by, copy_queues queues, reporter& say, h
       high_priority_(queues_.work, queues_.may_create, say) {}
 
 std::string copy_publisher::queue_of(const target& where) const {
-    switch (where.to) {
-    case place::retry_queue:
+    if (where.to == place::retry_queue)
         return retry_queue_name(queues_.work, where.retry_queue, where.priority);
-    case place::failed_queue:
-        return queues_.failed;
-    case place::work_queue:
-        break;
-    }
-    return queues_.work;
+    return where.to == place::failed_queue ? queues_.failed : queues_.work;
 }
 
 task_copy copy_publisher::copy_of(const scheduling::outgoing& message, const delivery& task,

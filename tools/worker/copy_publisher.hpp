@@ -25,7 +25,7 @@ struct copy_queues {
     bool may_create = true;
 };
 
-/// Publishes the outbox's messages for one work queue. It declares a missing destination, and logs
+/// Publishes the outbox's copies for one work queue. It declares a missing destination, and logs
 /// what stands in the way. The outbox decides when to try again.
 /// *Lifetimes*: it must outlive its coroutines. The carrier and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.

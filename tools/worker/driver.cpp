@@ -3,6 +3,7 @@
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
+#include <worker/output_capture.hpp>
 #include <worker/task.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -248,6 +249,7 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
     facts.fits_batch =
         scheduler_.options().batch_size > 1 &&
         std::visit([&](const auto& each) { return each.fits_batch(*message); }, runner_);
+    facts.wants_reply = wants_reply(options_, *message);
     facts.extends_timeout =
         extends_timeout(scheduler_.options()) && std::holds_alternative<consumer>(source);
     std::string id = facts.id;

@@ -101,7 +101,9 @@ void driver::execute(const action::terminate& request) {
 
 void driver::execute(const action::publish& request) {
     const held_delivery& task = held_.at(request.task);
-    spawn(queues_[task.from.queue].copies.publish(request.message, task.message, task.id),
+    work_queue& queue = queues_[task.from.queue];
+    spawn(request.message.result ? queue.results.publish(request.message, task.message, task.id)
+                                 : queue.copies.publish(request.message, task.message, task.id),
           [this, number = request.number](scheduling::publish_result result) {
               call(&scheduler::on_published, number, result);
           });

@@ -68,6 +68,8 @@ std::string_view name_of(scheduling::event_kind kind) {
         return "dropped";
     case not_kept:
         return "not_kept";
+    case result_not_sent:
+        return "result_not_sent";
     case stop_asked:
         return "stop_asked";
     case command_unusable:

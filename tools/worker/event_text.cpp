@@ -136,6 +136,11 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
                 fmt::format(
                     "task {}: {}, which also stopped the worker; returning the task to the queue",
                     what.task_id, what.error)};
+    case kind::result_not_sent:
+        return {
+            event_level::warning,
+            fmt::format("task {}: the broker has not confirmed its result, so the task is requeued",
+                        what.task_id)};
     case kind::stop_asked:
         return {event_level::info, fmt::format("stopping: task {} {}", what.task_id, what.error)};
     case kind::delayed:
@@ -272,6 +277,11 @@ std::string text_of(const action::publish& request) {
                            format_duration(request.message.retry_queue));
     case scheduling::destination::failed_queue:
         return fmt::format("copy {} to the failed queue", request.task);
+    case scheduling::destination::next_queue:
+        return fmt::format("publish task {} that {} has printed", request.message.position + 1,
+                           request.task);
+    case scheduling::destination::reply_queue:
+        return fmt::format("reply to {}", request.task);
     case scheduling::destination::work_queue:
         break;
     }

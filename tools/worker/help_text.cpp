@@ -14,6 +14,10 @@ command_help help_text() {
                       "pass the body as a file"},
                      {"taskwire worker --final-newline urls --shell 'read -r url && wget \"$url\"'",
                       "read the body as a line"},
+                     {"taskwire worker --reply --fields thumbs convert {.path} small/{id}.png",
+                      "use a field of a JSON body, and reply to producer --wait"},
+                     {"taskwire worker --then files folders find {} -type f",
+                      "each line of output is a task in the queue files"},
                      {"taskwire worker --stay-open -j 2 --prefetch 64 mails python3 handler.py",
                       "keep two Python processes running, for many short tasks"},
                      {"taskwire worker --queue mails:4 --queue thumbs:2 -- ./work",
@@ -39,7 +43,7 @@ command_help help_text() {
              "to the queue. A third exits immediately.",
              "If QUEUE is named failed, topology or check, put -- before it, because these words "
              "are also subcommands of the worker."},
-        .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--max-attempts", "--rate",
+        .common_options = {"--jobs", "--shell", "--timeout", "--retry", "--reply", "--rate",
                            "--stay-open", "--exit-when-empty", "--once", "--url"},
         .statuses = {
             {"0", "The worker stopped as requested."},

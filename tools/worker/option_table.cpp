@@ -6,6 +6,7 @@
 #include <units/size.hpp>
 #include <worker/child_options.hpp>
 #include <worker/help_text.hpp>
+#include <worker/result_options.hpp>
 
 #include <fmt/format.h>
 
@@ -225,7 +226,7 @@ std::string parse_exit_statuses(const std::string& text, scheduling::exit_status
 command_table table_of(worker_options& out, raw_options& raw) {
     command_table table{.name = "worker",
                         .help = help_text(),
-                        .groups = {task_options(out, raw), child_options(out),
+                        .groups = {task_options(out, raw), result_options(out), child_options(out),
                                    scheduling_options(out, raw.scheduling), retry_options(out, raw),
                                    outage_options(out), ending_options(out, raw),
                                    operation_options(out)},

@@ -5,6 +5,7 @@
 #include <process/command.hpp>
 #include <worker/child_options.hpp>
 #include <worker/option_table.hpp>
+#include <worker/result_options.hpp>
 #include <worker/scheduling_options.hpp>
 
 #include <fmt/format.h>
@@ -82,6 +83,7 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
     if (!raw.scheduling.instance.empty() && !options.drain_timeout)
         options.drain_timeout = instance_drain_timeout;
     check_child_options(line, options);
+    check_result_options(line, options);
     if (options.stays_open && !line.given.contains("--prefetch"))
         options.prefetch_count = 1; // make_scheduler_options raises it to one for each slot
     if (raw.once) {

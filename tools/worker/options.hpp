@@ -26,6 +26,9 @@ struct queue_choice {
     std::string failed = {}; // the queue that keeps its failed tasks
 };
 
+/// How --then splits a command's stdout into tasks.
+enum class chain_format { lines, null, whole, jsonl };
+
 /// The command line of taskwire-worker.
 struct worker_options {
     shared_options shared;
@@ -55,6 +58,12 @@ struct worker_options {
     std::chrono::milliseconds start_timeout{std::chrono::minutes{5}}; // 0 = none
     std::optional<std::uint64_t> child_task_count_max;
     std::optional<std::uint64_t> child_size_max; // resident bytes
+
+    bool reads_fields = false;
+    bool replies = false;
+    std::string next_queue; // of --then; "" if there is none
+    chain_format next_format = chain_format::lines;
+    std::uint64_t output_size_max = std::uint64_t{16} << 20U; // RabbitMQ 4's max_message_size
 
     bool exit_when_empty = false;
     std::optional<std::chrono::milliseconds> exit_when_idle;

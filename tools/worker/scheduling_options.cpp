@@ -2,7 +2,7 @@
 
 #include <cli/option_value.hpp>
 #include <cli/takes.hpp>
-#include <cli/text_file.hpp>
+#include <encoding/text.hpp>
 
 #include <fmt/format.h>
 

@@ -85,11 +85,13 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
     }
     const std::string attempt = std::to_string(values.attempt);
     const std::string slot = std::to_string(values.slot);
-    const std::vector<replacement> replacements = {{body_placeholder, values.body},
-                                                   {file_placeholder, values.file},
-                                                   {id_placeholder, values.id},
-                                                   {attempt_placeholder, attempt},
-                                                   {"{slot}", slot}};
+    std::vector<replacement> replacements = {{body_placeholder, values.body},
+                                             {file_placeholder, values.file},
+                                             {id_placeholder, values.id},
+                                             {attempt_placeholder, attempt},
+                                             {"{slot}", slot}};
+    for (const auto& [placeholder, text] : values.fields)
+        replacements.push_back({placeholder, text});
     std::vector<std::string> result;
     for (const std::string& argument : argv) {
         if (result.empty()) {

@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -15,6 +17,8 @@ struct placeholder_values {
     std::string_view id = {};   // {id}: see file_name_of
     std::uint64_t attempt = 1;  // {attempt}
     std::uint64_t slot = 1;     // {slot}
+    /// Further placeholders with their texts; see task_fields.
+    std::span<const std::pair<std::string, std::string>> fields = {};
 };
 
 /// True if substitute() will need the path of a file.

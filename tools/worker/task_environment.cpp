@@ -21,21 +21,7 @@ constexpr std::size_t header_value_size_max = 32 * std::size_t{1024};
 
 constexpr std::string_view header_prefix = "TASK_H_";
 
-/// Not toupper: the locale must not decide what a variable is called.
-std::string header_variable(std::string_view header) {
-    std::string name(header_prefix);
-    for (const char c : header) {
-        if (c >= 'a' && c <= 'z') {
-            name += static_cast<char>(c - 'a' + 'A');
-        } else {
-            const bool kept = (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-            name += kept ? c : '_';
-        }
-    }
-    return name;
-}
-
-/// No two headers share it, and header_variable() never makes a lower-case x.
+/// No two headers share it, and variable_name() never makes a lower-case x.
 std::string hex_variable(std::string_view header) {
     constexpr std::string_view digits = "0123456789abcdef";
     std::string name = fmt::format("{}0x", header_prefix);
@@ -102,7 +88,7 @@ std::vector<scalar_header> scalar_headers_of(const task_info& task) {
         auto text = scalar_text(value);
         if (!name.empty() && text && text->size() <= header_value_size_max &&
             text->find('\0') == std::string::npos && names.insert(name).second) {
-            result.push_back({name, header_variable(name), std::move(*text)});
+            result.push_back({name, variable_name(header_prefix, name), std::move(*text)});
         }
     }
     return result;
@@ -141,6 +127,20 @@ void add_headers(variable_list& list, const task_info& task,
 }
 
 } // namespace
+
+/// Not toupper: the locale must not decide what a variable is called.
+std::string variable_name(std::string_view prefix, std::string_view text) {
+    std::string name(prefix);
+    for (const char c : text) {
+        if (c >= 'a' && c <= 'z') {
+            name += static_cast<char>(c - 'a' + 'A');
+        } else {
+            const bool kept = (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+            name += kept ? c : '_';
+        }
+    }
+    return name;
+}
 
 std::vector<std::string> task_environment(const task_info& task,
                                           const std::function<void(std::string_view)>& warn) {

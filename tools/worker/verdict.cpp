@@ -125,7 +125,8 @@ scheduling::run_result to_run_result(const child_result& result,
             .wall_time = result.wall_time,
             .error = describe(result),
             .exit_status =
-                result.how == ending::exited ? std::optional(result.exit_code) : std::nullopt};
+                result.how == ending::exited ? std::optional(result.exit_code) : std::nullopt,
+            .stderr_tail = result.stderr_tail};
 }
 
 } // namespace taskwire::tools::worker

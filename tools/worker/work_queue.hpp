@@ -6,6 +6,7 @@
 #include <worker/copy_publisher.hpp>
 #include <worker/lease_client.hpp>
 #include <worker/options.hpp>
+#include <worker/result_publisher.hpp>
 #include <worker/rungs.hpp>
 
 #include <cstdint>
@@ -21,7 +22,8 @@ namespace taskwire::tools::worker {
 /// *Lifetimes*: what it gets by reference is borrowed.
 struct work_queue {
     work_queue(const queue_choice& choice, const worker_options& options, carrier& by,
-               uuid_source& ids, reporter& say, std::function<void(const advice&)> on_refused)
+               uuid_source& ids, reporter& say,
+               const std::function<void(const advice&)>& on_refused)
         : name(choice.name),
           failed(choice.failed),
           context(make_advice_context(say.tool(), by.broker(), name)),
@@ -29,11 +31,12 @@ struct work_queue {
                   safe_policy(name, context.vhost)),
           copies(
               by, {name, failed, !options.shared.must_exist}, say,
-              {std::move(on_refused),
+              {on_refused,
                [this](const std::string& rung, std::chrono::milliseconds at_least) {
                    waiting.on_retry(rung, rungs::clock::now(), at_least);
                },
                [this](const std::string& rung) { waiting.on_missing(rung, rungs::clock::now()); }}),
+          results(by, options, say, on_refused),
           leases(by, ids, name, options.lease_time, say) {}
 
     std::string name;
@@ -41,6 +44,7 @@ struct work_queue {
     advice_context context;
     rungs waiting;
     copy_publisher copies;
+    result_publisher results;
     lease_client leases;
     table consumer_arguments;
     std::uint64_t delivery_count = 0;

@@ -176,6 +176,8 @@ asio::awaitable<void> worker::open() {
         co_await pauses_.check(each);
     if (!options_.command.empty())
         co_await queues_.front().copies.check_permission();
+    if (!options_.next_queue.empty())
+        co_await open_next_queue();
     co_await carrier_.rest(); // at a limit, the consumers need its channel more
     if (!lifecycle_.has_error() && queues_.size() == 1) { // of several, none may hold up the start
         std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
@@ -183,6 +185,17 @@ asio::awaitable<void> worker::open() {
     }
     if (!lifecycle_.has_error() && !options_.skips_roll_call && !options_.shared.must_exist)
         co_await responder_.start();
+}
+
+asio::awaitable<void> worker::open_next_queue() {
+    const std::string& name = options_.next_queue;
+    const advice_context usual =
+        std::exchange(context_, make_advice_context(say_.tool(), carrier_.broker(), name));
+    const bool exists = co_await queues_.front().results.ensure_next_queue();
+    context_ = usual; // unless that has thrown
+    if (!exists)
+        fail({fmt::format("queue '{}' of --then does not exist", name),
+              "remove --must-exist to have it created", exit_code::configuration});
 }
 
 void worker::start_work() {

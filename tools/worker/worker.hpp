@@ -51,6 +51,7 @@ class worker {
     work_queues make_queues();
     asio::awaitable<void> work();
     asio::awaitable<void> open();
+    asio::awaitable<void> open_next_queue();
     void start_work();
     asio::awaitable<void> await_reader();
     asio::awaitable<void> close();

@@ -26,10 +26,30 @@ void task_book::on_removed(std::uint32_t task) {
     tell(task, "loses one of " + std::to_string(known.copies) + " copies");
     check(--known.copies > 0 || known.is_over || is_robbed_,
           "the broker keeps a task until it is over");
+    if (known.copies == 0 && !is_robbed_)
+        judge_results(known);
+}
+
+void task_book::judge_results(const entry& known) const {
+    if (known.is_deleted)
+        return;
+    check(known.has_failed || known.chained.size() == known.plan.chained_count,
+          "the broker keeps a task until it has all of its chained tasks");
+    check(!known.plan.wants_reply || known.plan.is_reply_refused || known.reply_count > 0,
+          "the broker keeps a task until it has its reply");
+}
+
+void task_book::on_replied(std::uint32_t task, bool has_succeeded) {
+    tell(task, "replies");
+    auto& known = of(task);
+    ++known.reply_count;
+    check(known.plan.wants_reply && known.is_over, "only a final outcome replies");
+    check(has_succeeded ? known.chained.size() == known.plan.chained_count : known.has_failed,
+          "a reply comes after the task's other messages");
 }
 
 void task_book::on_deleted(std::uint32_t task) {
-    of(task).is_over = true;
+    of(task).is_over = of(task).is_deleted = true;
     on_removed(task);
 }
 
@@ -87,6 +107,8 @@ void task_book::judge(bool in_peace, bool are_alone,
                       const tools::scheduling::retry_policy& rules) const {
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
+        if (!is_robbed_)
+            judge_results(each);
         if (!in_peace)
             continue;
         if (has_deadly() && !are_alone)
@@ -98,6 +120,7 @@ void task_book::judge(bool in_peace, bool are_alone,
         check(each.has_failed == fails, "only tasks that fail to the end are kept as failed");
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();
+        check(each.reply_count <= 1, "a task replies once");
         check(each.begun == attempts + (each.has_failed ? 0 : 1), "each attempt begins once");
         const bool is_kept =
             each.has_failed && rules.at_end == tools::scheduling::failure_action::keep;

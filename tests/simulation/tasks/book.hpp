@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,9 @@ struct task_plan {
     bool fits_batch = true;
     time_point published_at;
     std::chrono::milliseconds delay{0};
+    std::size_t chained_count = 0; ///< tasks that its success prints for the next queue
+    bool wants_reply = false;
+    bool is_reply_refused = false; ///< by the broker, each time
 };
 
 /// What has become of each task. It judges the rules while they are kept or broken.
@@ -60,6 +64,10 @@ class task_book {
     /// It is in the failed queue.
     void on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs);
 
+    // its results, when the broker has them
+    void on_chained(std::uint32_t task, std::size_t position) { of(task).chained.insert(position); }
+    void on_replied(std::uint32_t task, bool has_succeeded);
+
     /// At the end. `in_peace`: there were no faults but stops. `are_alone`: each worker runs one
     /// task at a time, so that none dies with another.
     void judge(bool in_peace, bool are_alone, const tools::scheduling::retry_policy& rules) const;
@@ -70,13 +78,17 @@ class task_book {
         std::uint32_t copies = 0;
         std::uint32_t published = 0;
         std::uint64_t lost_runs = 0;
-        std::uint64_t begun = 0;           ///< runs, also of the same attempt
-        std::vector<time_point> next_from; ///< by attempt that has failed
+        std::uint64_t begun = 0;            ///< runs, also of the same attempt
+        std::vector<time_point> next_from;  ///< by attempt that has failed
+        std::set<std::size_t> chained = {}; ///< positions
+        std::uint64_t reply_count = 0;
         bool was_overdue = false;
+        bool is_deleted = false;
         bool is_over = false;
         bool has_failed = false; ///< for good
     };
 
+    void judge_results(const entry& known) const;
     void tell(std::uint32_t task, const std::string& what) const;
     entry& of(std::uint32_t task) { return entries_[task]; }
     const entry& of(std::uint32_t task) const { return entries_[task]; }

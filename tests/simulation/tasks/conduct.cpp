@@ -168,6 +168,11 @@ void conduct::see(const action::publish& request) {
         check(what.ran_for || !task.is_redelivered, "a task that may have run says so");
     if (!what.failure || what.lost_runs >= options_.retries.lost_run_count_max)
         return;
+    if (what.failure->error.starts_with("unfit")) {
+        check(plan.is_reply_refused && what.to == destination::failed_queue,
+              "only a refused reply fails a task that has succeeded");
+        return;
+    }
     const auto& times = options_.retries.delays.times;
     check(task.attempt <= plan.failure_count, "only its own command fails a task");
     check((what.to == destination::failed_queue) ==

@@ -36,6 +36,15 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
     return plans;
 }
 
+void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace) {
+    for (auto& each : plans) {
+        each.chained_count =
+            roll.chance(1) ? 300 : roll.below(4); // 300 exceeds the outbox's window
+        each.wants_reply = roll.chance(70);
+        each.is_reply_refused = !in_peace && each.wants_reply && roll.chance(10);
+    }
+}
+
 std::vector<task_plan> as_bodies(std::vector<task_plan> plans) {
     for (auto& each : plans)
         each = {.has_id = false,

@@ -12,6 +12,9 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
                                   bool in_peace, bool must_live, bool may_end,
                                   std::size_t queue_count);
 
+/// For workers with --reply and --then.
+void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace);
+
 /// For a worker without a command: a body never fails, and is not known again.
 std::vector<task_plan> as_bodies(std::vector<task_plan> plans);
 

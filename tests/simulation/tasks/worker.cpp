@@ -111,6 +111,7 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
         .is_again = what.is_redelivered || what.is_marked,
         .lease = what.lease,
         .fits_batch = book_.plan(what.task).fits_batch,
+        .wants_reply = book_.plan(what.task).wants_reply,
         .extends_timeout = by.from.consumer && options_.has_command};
     if (what.not_before) {
         const auto by_clock =
@@ -228,6 +229,8 @@ void worker::execute(const action::forget& what) {
 
 void worker::execute(const action::publish& request) {
     const tools::scheduling::outgoing& what = request.message;
+    if (what.result)
+        return send_result(request);
     message copy = taken_.at(request.task).what;
     const auto attempt = copy.attempt;
     const bool is_crash = options_.scheduling.retries.is_worn_out(what.lost_runs);

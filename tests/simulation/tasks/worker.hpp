@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <vector>
@@ -134,6 +135,10 @@ class worker {
     void on_command_end(std::size_t slot, std::uint64_t run);
     void end_run(std::size_t slot, const tools::scheduling::run_result& how, bool has_begun = true);
     void on_written();
+
+    // worker_results.cpp
+    std::shared_ptr<const tools::scheduling::run_output> output_of(task_number task) const;
+    void send_result(const tools::scheduling::action::publish& request);
 
     // worker_leases.cpp
     void execute(const tools::scheduling::action::lease& what);

@@ -105,7 +105,8 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
     if (!asks_for_end || members.size() == 1) // a stop code leaves open how far a batch has come
         for (const task_number each : members)
             book_.on_done(taken_.at(each).what.task);
-    end_command(slot, {.status = asks_for_end ? run_status::done_then_drain : run_status::done});
+    end_command(slot, {.status = asks_for_end ? run_status::done_then_drain : run_status::done,
+                       .output = output_of(members.front())});
 }
 
 void worker::end_command(std::size_t slot, const tools::scheduling::run_result& how) {

@@ -56,9 +56,11 @@ class task_world {
         options_.counts_deliveries = roll.chance(50);
         options_.is_broker_patient = roll.chance(20);
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
-        const auto plans = tasks::draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
-                                             has_thief_ || has_stops_only_ || has_wrong_clocks_,
-                                             may_end(), scheduling.weights.size());
+        auto plans = tasks::draw_plans(roll, all_.time.now(), ack_deadline, is_peace(),
+                                       has_thief_ || has_stops_only_ || has_wrong_clocks_,
+                                       may_end(), scheduling.weights.size());
+        if (options_.has_command && scheduling.batch_size == 1 && seed % 4 == 3)
+            tasks::add_results(plans, roll, is_peace());
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
         const bool has_pause = seed % 7 == 4;

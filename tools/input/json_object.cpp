@@ -1,6 +1,7 @@
-#include <producer/json_object.hpp>
+#include <input/json_object.hpp>
 
 #include <cli/option_value.hpp>
+#include <encoding/json_text.hpp>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -10,7 +11,7 @@
 #include <iterator>
 #include <utility>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 namespace {
 
@@ -38,31 +39,23 @@ struct watched_iterator {
     bool operator==(const watched_iterator& other) const { return *at == *other.at; }
 };
 
-/// The cause in "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
-std::string cause_in(std::string_view what) {
-    what = what.substr(0, what.find("; last read"));
-    const std::size_t dash = what.find(" - ");
-    if (dash == std::string_view::npos)
-        return "this number is too large";
-    what.remove_prefix(dash + 3);
-    const bool is_about_lines = what.find("end of input") != std::string_view::npos;
-    return fmt::format("not JSON: {}{}", what,
-                       is_about_lines ? "; each object needs one line, as `jq -c` writes it" : "");
-}
-
 bool precedes_value(char each) {
     return std::string_view(": \t\r\n").find(each) != std::string_view::npos;
 }
 
 /// A handler for the events of nlohmann::json::sax_parse(). Each returns false to stop it.
+/// `frame_max` is empty if the object is not a task.
 class object_splitter {
   public:
-    object_splitter(std::string_view line, std::size_t frame_max, json_object& out)
+    object_splitter(std::string_view line, std::optional<std::size_t> frame_max, json_object& out)
         : line_(line), read_(line.data()), frame_max_(frame_max), out_(out) {
         out_.clear();
     }
 
     std::optional<line_fault> split() {
+        // The parser would take it for the end, and never see the rest.
+        if (const std::size_t at = line_.find('\0'); at != std::string_view::npos)
+            return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
         const char* end = line_.data() + line_.size();
         nlohmann::json::sax_parse(watched_iterator{&read_}, watched_iterator{&end}, this);
         return std::move(fault_);
@@ -91,16 +84,14 @@ class object_splitter {
 
     bool start_object(std::size_t /*size*/) { return enter(true); }
     bool start_array(std::size_t /*size*/) {
-        return depth_ > 0 ? enter(false)
-                          : refuse("a task must be an object, not an array; `jq -c '.[]'` prints "
-                                   "each element on its own line");
+        return depth_ > 0 ? enter(false) : refuse("a task must be an object, not an array");
     }
     bool end_object() { return leave(); }
     bool end_array() { return leave(); }
 
     bool key(std::string_view name) {
         if (depth_ == 1) {
-            if (out_.members.size() == member_count_max)
+            if (frame_max_ && out_.members.size() == member_count_max)
                 return refuse(R"(too many fields; a task's data belong into "body")");
             while (line_[mark_] != '"')
                 ++mark_;
@@ -118,7 +109,10 @@ class object_splitter {
 
     bool parse_error(std::size_t count, const std::string& /*token*/,
                      const nlohmann::json::exception& why) {
-        fault_ = {count - 1, cause_in(why.what())};
+        std::string text = explain_json_error(why);
+        if (frame_max_ && text.find("end of input") != std::string::npos)
+            text += "; each object needs one line, as `jq -c` writes it";
+        fault_ = {count - 1, std::move(text)};
         return false;
     }
 
@@ -141,7 +135,8 @@ class object_splitter {
     bool enter(bool is_object) {
         if (headers_.size() == table_depth_max_default)
             return refuse(fmt::format("headers must not nest deeper than {}", headers_.size()));
-        if (!headers_.empty() || (depth_ == 1 && out_.members.back().name == "headers"))
+        if (!headers_.empty() ||
+            (frame_max_ && depth_ == 1 && out_.members.back().name == "headers"))
             headers_.push_back({is_object});
         ++depth_;
         return true;
@@ -184,12 +179,12 @@ class object_splitter {
         const std::string_view bytes = open.is_object
                                            ? open.fields.append(open.name, value).view().bytes()
                                            : open.values.append(value).view().bytes();
-        if (bytes.size() <= header_growth_max * frame_max_)
+        if (bytes.size() <= header_growth_max * frame_max_.value_or(0))
             return true;
         fault_ = {.at = out_.members.back().at,
                   .text = fmt::format(R"("headers": must fit into one frame of {} bytes; put )"
                                       R"(large data into "body")",
-                                      frame_max_),
+                                      frame_max_.value_or(0)),
                   .is_too_large = true};
         return false;
     }
@@ -201,7 +196,7 @@ class object_splitter {
 
     std::string_view line_;
     const char* read_;
-    std::size_t frame_max_;
+    std::optional<std::size_t> frame_max_;
     json_object& out_;
     std::size_t depth_ = 0;
     std::size_t mark_ = 0; // where the last member's value begins; after it, where it ends
@@ -213,10 +208,11 @@ class object_splitter {
 
 std::optional<line_fault> split_object(std::string_view line, std::size_t frame_max,
                                        json_object& out) {
-    // The parser would take it for the end, and never see the rest.
-    if (const std::size_t at = line.find('\0'); at != std::string_view::npos)
-        return line_fault{at, "not JSON: a NUL byte; is the input UTF-16? It must be UTF-8"};
     return object_splitter(line, frame_max, out).split();
+}
+
+std::optional<line_fault> split_fields(std::string_view text, json_object& out) {
+    return object_splitter(text, std::nullopt, out).split();
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {
@@ -224,4 +220,4 @@ std::size_t column_of(std::string_view line, std::size_t at) {
     return 1 + static_cast<std::size_t>(std::ranges::count_if(line.substr(0, at), begins));
 }
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

@@ -1,9 +1,11 @@
-#include <producer/json_task.hpp>
+#include <input/json_task.hpp>
 
 #include <cli/nearest_name.hpp>
 #include <cli/option_value.hpp>
 #include <encoding/base64.hpp>
-#include <producer/original_values.hpp>
+#include <encoding/text.hpp>
+#include <input/original_values.hpp>
+#include <input/task_times.hpp>
 #include <task_format/headers.hpp>
 #include <task_format/message_copy.hpp>
 #include <task_format/task_line.hpp>
@@ -16,7 +18,7 @@
 #include <limits>
 #include <utility>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 namespace {
 
@@ -94,10 +96,22 @@ std::string read_whole(std::string_view text, Number& out,
 
 } // namespace
 
-json_task_reader::json_task_reader(const producer_options& options, std::uint32_t frame_max)
-    : options_(options), frame_max_(frame_max != 0 ? frame_max : frame_max_assumed) {}
+json_task_reader::json_task_reader(task_defaults defaults, std::uint32_t frame_max)
+    : defaults_(std::move(defaults)), frame_max_(frame_max != 0 ? frame_max : frame_max_assumed) {}
 
 std::optional<line_fault> json_task_reader::read(std::string_view line) {
+    std::optional<line_fault> fault = read_line(line);
+    if (fault && !fault->is_too_large) {
+        fault->is_record =
+            trimmed(line).starts_with('[') ||
+            (!split_fields(line, object_) && object_.find("body") == nullptr &&
+             object_.find("body_base64") == nullptr && object_.find("body_size") == nullptr) ||
+            trimmed(line) == "{";
+    }
+    return fault;
+}
+
+std::optional<line_fault> json_task_reader::read_line(std::string_view line) {
     if (own_.has_any)
         own_ = {};
     has_body_ = false;
@@ -240,7 +254,7 @@ std::string json_task_reader::read_start(const json_member& member) {
 }
 
 std::string json_task_reader::read_routing_key(const json_member& member) {
-    if (!options_.exchange)
+    if (!defaults_.exchange)
         return "needs --exchange; with --exchange '' it names a queue";
     own_.routing_key = member.text;
     return member.text.empty() ? "" : fault_of_name(member.text);
@@ -253,15 +267,15 @@ std::optional<line_fault> json_task_reader::check_whole() const {
         return line_fault{0, is_listed ? R"("body" is missing; `ls --json --body` prints it)"
                                        : R"("body" or "body_base64" is missing)"};
     }
-    if (!own_.start.is_given() && !start_of(options_).is_given())
+    if (!own_.start.is_given() && !defaults_.start.is_given())
         return std::nullopt;
     if (own_.properties.expiration)
         return line_fault{
             timed_at_,
             "a delay and a ttl cannot be combined, because a delayed task loses its ttl"};
-    if (std::string fault = fault_of_delay(options_, "a delay"); !fault.empty())
+    if (std::string fault = fault_of_delay(defaults_, "a delay"); !fault.empty())
         return line_fault{timed_at_, std::move(fault)};
     return std::nullopt;
 }
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <input/record.hpp>
+
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -7,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 /// How a byte stream is cut into tasks.
 enum class framing {
@@ -23,18 +25,6 @@ struct record_options {
     bool keep_empty = false;
     std::uint64_t size_max = std::numeric_limits<std::uint64_t>::max();
     bool skip_blank = false; // records of nothing but white space
-};
-
-/// One task's body as it stood in the input; or a piece of one that is larger than size_max.
-struct record {
-    std::string_view body = {};   // without what is too large
-    std::string_view framed = {}; // the body with the delimiter that followed it, if one did
-    std::uint64_t at = 0;         // where `framed` begins in the stream
-    std::uint64_t number = 0;     // of the record, from 1, without skipped empty ones
-    std::uint64_t line = 0;       // the same with empty ones, as an editor shows it
-    bool too_large = false;
-    bool begins = true; // `framed` is the first piece
-    bool ends = true;   // and the last one
 };
 
 /// Text in an encoding, or with line ends, that framing::lines does not read.
@@ -91,4 +81,4 @@ std::string add_frame(const std::string& body, const record_options& options);
 /// example, makes two lines.
 bool survive_framing(const std::vector<std::string>& bodies, const record_options& options);
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

@@ -8,7 +8,7 @@
 /// JSON cannot hold bytes that are not UTF-8, nor AMQP's field types, so the worker's lines carry
 /// the originals as well. An original replaces a value only while that value is still what the
 /// worker printed for it: whatever a filter such as jq has changed or removed stays so.
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 /// The text that the worker prints for these bytes: U+FFFD replaces what is not UTF-8.
 std::string printed_text(std::string_view bytes);
@@ -17,4 +17,4 @@ std::string printed_text(std::string_view bytes);
 /// value, at any depth.
 table restore_fields(table_view read, table_view originals);
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

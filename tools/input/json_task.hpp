@@ -1,7 +1,6 @@
 #pragma once
 
-#include <producer/json_object.hpp>
-#include <producer/options.hpp>
+#include <input/json_object.hpp>
 #include <task_format/message_builder.hpp>
 
 #include <taskwire/spec.gen.hpp>
@@ -12,15 +11,14 @@
 #include <string>
 #include <string_view>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 /// A reader for the tasks of --jsonl; docs/json-lines.md has the fields. It does no I/O.
-/// *Lifetimes*: the options are borrowed. body() and settings() refer to the line and the reader,
-/// until the next line.
+/// *Lifetimes*: body() and settings() refer to the line and the reader, until the next line.
 class json_task_reader {
   public:
     /// `frame_max` is the connection's option: bytes, or 0 if the broker decides.
-    explicit json_task_reader(const producer_options& options, std::uint32_t frame_max = 0);
+    explicit json_task_reader(task_defaults defaults, std::uint32_t frame_max = 0);
 
     /// Nothing if the line is a task.
     std::optional<line_fault> read(std::string_view line);
@@ -29,6 +27,7 @@ class json_task_reader {
     const task_overrides& settings() const { return own_; }
 
   private:
+    std::optional<line_fault> read_line(std::string_view line);
     // Each returns what is wrong, "" if nothing is.
     std::string restore_originals(const json_member& delivery);
     std::string restore_original(json_member& member, const json_member& original);
@@ -40,7 +39,7 @@ class json_task_reader {
     std::string read_routing_key(const json_member& member);
     std::optional<line_fault> check_whole() const;
 
-    const producer_options& options_;
+    task_defaults defaults_;
     std::size_t frame_max_;
     json_object object_;
     json_object delivery_; // the member of that name
@@ -51,4 +50,4 @@ class json_task_reader {
     task_overrides own_;
 };
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

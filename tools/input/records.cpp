@@ -1,13 +1,13 @@
-#include <producer/records.hpp>
+#include <input/records.hpp>
 
-#include <cli/text_file.hpp>
+#include <encoding/text.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 namespace {
 
@@ -167,4 +167,4 @@ bool survive_framing(const std::vector<std::string>& bodies, const record_option
     return same && !reader.next();
 }
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

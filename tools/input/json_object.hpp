@@ -10,13 +10,14 @@
 #include <string_view>
 #include <vector>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 /// What is wrong with a line of JSON.
 struct line_fault {
     std::size_t at = 0; // bytes before the place
     std::string text;
     bool is_too_large = false; // the line may be well-formed
+    bool is_record = false;    // it looks like the user's own JSON, not like a task with a body
 };
 
 /// A member of a JSON object. *Lifetimes*: it refers to the line, and to its json_object.
@@ -61,7 +62,10 @@ class json_object {
 std::optional<line_fault> split_object(std::string_view line, std::size_t frame_max,
                                        json_object& out);
 
+/// The same for an object that is not a task: any number of members, and none is special.
+std::optional<line_fault> split_fields(std::string_view text, json_object& out);
+
 /// The column of that byte, in characters and from 1.
 std::size_t column_of(std::string_view line, std::size_t at);
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

@@ -1,4 +1,4 @@
-#include <producer/original_values.hpp>
+#include <input/original_values.hpp>
 
 #include <encoding/json_text.hpp>
 #include <encoding/table_json.hpp>
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace taskwire::tools::producer {
+namespace taskwire::tools {
 
 namespace {
 
@@ -85,4 +85,4 @@ table restore_fields(table_view read, table_view originals) {
     return result;
 }
 
-} // namespace taskwire::tools::producer
+} // namespace taskwire::tools

@@ -1,0 +1,93 @@
+"""taskwire producer --dry-run, and through it --csv and --records beside Python's own readers.
+
+Usage: dry_run_test.py TASKWIRE
+"""
+import csv
+import io
+import json
+import random
+import subprocess
+import sys
+import unittest
+
+TASKWIRE = sys.argv.pop(1)
+ROWS = [{"name": "Zoë 🙂", "note": 'a,b;"c"\nd'}, {"name": "Bo", "note": ""}]
+
+
+def dry_run(data, *options, expect=0):
+    done = subprocess.run([TASKWIRE, "producer", "--dry-run", *options], input=data, capture_output=True, timeout=60,
+                          env={"AMQP_URL": "amqp://127.0.0.1:1"})
+    assert done.returncode == expect, (data, done.returncode, done.stderr)
+    return done.stdout, done.stderr.decode()
+
+
+def objects(data, *options):
+    return [json.loads(each) for each in dry_run(data, *options)[0].splitlines()]
+
+
+def as_csv(names, rows, **dialect):
+    text = io.StringIO(newline="")
+    csv.writer(text, **dialect).writerows([names, *rows])
+    return text.getvalue()
+
+
+class DryRun(unittest.TestCase):
+    def test_random_tables_agree_with_pythons_reader(self):
+        roll = random.Random(46)
+        for _ in range(300):
+            names = [f"name {number}" for number in range(roll.randint(2, 6))]
+            rows = [["".join(roll.choices('ab1 ,;\t|"\'\\\r\nä€', k=roll.randint(0, 6))) for _ in names]
+                    for _ in range(roll.randint(0, 50))]
+            separator = roll.choice(",;\t|")
+            text = as_csv(names, rows, delimiter=separator, quoting=roll.choice([csv.QUOTE_MINIMAL, csv.QUOTE_ALL]))
+            expected = [each for each in csv.DictReader(io.StringIO(text, newline=""), delimiter=separator)
+                        if any(each.values())]
+            self.assertEqual(objects(text.encode(), "--csv"), expected, text)
+
+    def test_random_records_agree_with_pythons_reader(self):
+        roll = random.Random(46)
+
+        def value(depth):
+            simple = [None, True, roll.random(), roll.getrandbits(70), "".join(roll.choices('a "\\]}{[,\nä', k=4))]
+            return roll.choice(simple) if depth == 0 else roll.choice(
+                [roll.choice(simple), [value(depth - 1) for _ in range(roll.randint(0, 3))], {"k": value(depth - 1)}])
+        for _ in range(100):
+            records = [{"v": value(3)} for _ in range(roll.randint(0, 9))]
+            style = {"indent": roll.choice([None, 0, 2]), "ensure_ascii": roll.random() < 0.5}
+            for text in (json.dumps(records, **style), "\n".join(json.dumps(each, **style) for each in records)):
+                self.assertEqual(objects(text.encode(), "--records"), records, text)
+
+    def test_encodings(self):
+        table = as_csv(list(ROWS[0]), [each.values() for each in ROWS], delimiter="\t")
+        for encoding in ("utf-8-sig", "utf-16", "utf-16-le", "utf-16-be"):
+            self.assertEqual(objects(table.encode(encoding), "--csv"), ROWS, encoding)
+            self.assertEqual(objects(json.dumps(ROWS, ensure_ascii=False).encode(encoding), "--records"), ROWS)
+        self.assertEqual(objects("a\n5 € für\n".encode("cp1252"), "--csv", "--encoding", "CP1252"), [{"a": "5 € für"}])
+
+    def test_bad_rows_are_named_and_the_others_shown(self):
+        out, err = dry_run(b"a,b\n1,2\n3\n4,5\n", "--csv", "q", expect=65)
+        self.assertEqual(len(out.splitlines()), 2)
+        self.assertIn("line 3: the row has only 1 of 2 cells", err)
+        self.assertIn("task 1 (line 1): it is larger", dry_run(b'["abc"]', "--records", "--max-size", "2", expect=1)[1])
+
+    def test_other_input(self):
+        self.assertEqual(dry_run(b"", "q", "a", "b")[0], b"a\nb\n")
+        self.assertEqual(dry_run(b"a\nb\0c", "-0")[0], b"a\nb\0c\0")
+        task, = objects(b"a\n", "--print", "json", "--id", "line", "-H", "k=v")
+        self.assertEqual((task["body"], task["id"], task["headers"]), ("a", "1", {"k": "v"}))
+
+    def test_jsonl_points_to_records(self):
+        for data in (b'{"id": 1, "path": "a"}', b'{"id": 1}', b'[{"a": 1}]', b'{\n"a": 1\n}'):
+            self.assertIn("use --records instead of --jsonl", dry_run(data, "--jsonl", expect=65)[1])
+        self.assertNotIn("--records", dry_run(b'{"body": 1, "dealy": 1}', "--jsonl", expect=65)[1])
+
+    def test_options_that_do_not_go_together(self):
+        for options, text in ((["--csv", "-d", ";"], "did you mean --separator"), (["--csv", "--records"], "only one"),
+                              (["--csv", "q", "a.csv"], "write < FILE"), (["--ragged"], "needs --csv"),
+                              (["--keep-order"], "needs --wait"), (["--wait", "--reply-to", "r"], "which sets it"),
+                              (["--csv", "--columns", "a,a"], "twice"), (["--csv", "--encoding", "sjis"], "iconv")):
+            self.assertIn(text, dry_run(b"", *options, expect=64)[1])
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

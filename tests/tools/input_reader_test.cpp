@@ -1,0 +1,198 @@
+#include <input/input_reader.hpp>
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// The bodies, each on a line; in place of a refused one, `LINE: fault`; at the end, any fault.
+std::string read_in_pieces(const input_options& options, std::string_view text, std::size_t size,
+                           std::string& warnings) {
+    input_reader reader(options);
+    std::string result;
+    for (bool is_last = false; !is_last; text.remove_prefix(std::min(size, text.size()))) {
+        is_last = text.empty();
+        const record_batch& batch = reader.read(text.substr(0, size), is_last);
+        for (const record& each : batch.records)
+            result += (each.fault.empty() ? std::string(each.body)
+                                          : std::to_string(each.line) + ": " + each.fault) +
+                      "\n";
+        for (const std::string& each : batch.warnings)
+            warnings += each + "\n";
+        if (batch.fault)
+            return result + batch.fault->problem + "; " + batch.fault->remedy;
+    }
+    return result;
+}
+
+struct read_result {
+    std::string tasks;
+    std::string warnings;
+
+    bool mentions(std::string_view text) const { return tasks.find(text) != std::string::npos; }
+};
+
+read_result read_text(const input_options& options, std::string_view text) {
+    read_result whole;
+    read_result cut;
+    whole.tasks = read_in_pieces(options, text, text.size(), whole.warnings);
+    cut.tasks = read_in_pieces(options, text, 1, cut.warnings);
+    CHECK(cut.tasks == whole.tasks);
+    CHECK(cut.warnings == whole.warnings);
+    return whole;
+}
+
+read_result read_csv(std::string_view text, csv_options options = {}) {
+    return read_text({.format = input_format::csv, .csv = std::move(options)}, text);
+}
+
+read_result read_records(std::string_view text) {
+    return read_text({.format = input_format::json_records}, text);
+}
+
+} // namespace
+
+TEST_CASE("a table gives the same tasks however it is saved") {
+    for (const char* each :
+         {"name,n\nAnn,007\nBö,\n", "name;n\r\nAnn;007\r\nBö;", "name\tn\rAnn\t007\rBö\t\r",
+          "\ufeffname,n\nAnn,007\nBö,\n", "sep=:\nname:n\nAnn:007\nBö:\n",
+          R"("name","n")"
+          "\n"
+          R"("Ann","007")"
+          "\n"
+          R"("Bö","")",
+          "\n\nname,n\r\r\nAnn,007\n,\n  \nBö,\n\n", " name , n ,,\nAnn,007,,\nBö,,,\n",
+          ",name,n\n,Ann,007\n,Bö,\n", "Guests\nname,n\nAnn,007\nBö,\n",
+          "Guests;\n;\nname;n\nAnn;007\nBö;\n", "Guests, 2026\nby Bo\n\nname;n\nAnn;007\nBö;\n",
+          "name,n\nAnn,007\n\ufeffname,n\nBö,\n"}) {
+        CAPTURE(each);
+        CHECK(read_csv(each).tasks == R"({"name":"Ann","n":"007"})"
+                                      "\n"
+                                      R"({"name":"Bö","n":""})"
+                                      "\n");
+    }
+    CHECK(read_csv("").tasks.empty());
+    CHECK(read_csv("a,b\n").tasks.empty());
+}
+
+TEST_CASE("skipped titles and headers are reported") {
+    CHECK(read_csv("Guests\n\na,b\n1,2\n").warnings.starts_with("line 3 is the header"));
+    CHECK(read_csv("a,b\n1,2\na,b\n").warnings.starts_with("line 3 repeats the header"));
+    CHECK(read_csv("a,b\n1,2\n").warnings.empty());
+}
+
+TEST_CASE("separators inside values do not mislead the detection") {
+    CHECK(read_csv("a;b\n1,5;2,5\n").tasks == R"({"a":"1,5","b":"2,5"})"
+                                              "\n");
+    CHECK(read_csv("a,b\n\"x;\r\n\"\"y\",5\" nail\n").tasks == R"({"a":"x;\r\n\"y","b":"5\" nail"})"
+                                                               "\n");
+    CHECK(read_csv("name\nAnn\nSmith, Bo\nCy\n").mentions(R"({"name":"Smith, Bo"})"));
+}
+
+TEST_CASE("an ambiguous table names the line, the cause and the option") {
+    const std::pair<const char*, const char*> cases[] = {
+        {"a,b;c\n1,2;3\n",
+         "line 1: the separator could be ',' or ';'; choose one with --separator"},
+        {"a,b,a\n1,2,3\n",
+         "line 1: columns 1 and 3 have the same name, 'a'; name all columns with --columns"},
+        {",a\n0,x\n", "line 1: column 1 has values, but its name in the header is empty; name all"},
+        {"a,\nx,y\nz,w\n", "if line 1 is a title, give --header-line 2"},
+        {"name\nSmith, Ann\nLee, Bo\n", "if there is only one column, give --header-line 1"},
+        {"a,b\n\"x\ny\",2\n3\n", "4: the row has only 1 of 2 cells; give --ragged"},
+        {"a,b\n1,2\n1,2,3\n1,2\n", "3: the row has a value in column 3, which has no name"},
+        {"a,b\n1,2\nB\xf6,2\n", "3: column 1 is not UTF-8; give --encoding"},
+        {"\xe4,b\n1,2\n", "line 1: the header is not UTF-8; give --encoding"},
+        {"a,b\n1,2\n\"3,4\n5,6\n", "3: a quote is not closed"},
+        {"a,b\n1,2\n\"3\"x,4\n", "3: text follows a closing quote"},
+        {"[{\"a\":1,\"b\":2}]", "stdin is JSON, not CSV; use --records"},
+        {"PK\3\4", "stdin is a workbook"}};
+    for (const auto& each : cases) {
+        const read_result result = read_csv(each.first);
+        CHECK_MESSAGE(result.mentions(each.second), result.tasks);
+    }
+}
+
+TEST_CASE("each option settles its ambiguity") {
+    CHECK(read_csv("a,b;c\n1,2;3\n", {.separator = ';'}).tasks == R"({"a,b":"1,2","c":"3"})"
+                                                                  "\n");
+    CHECK(read_csv("a,a\n1,2\n", {.columns = {"x", "y"}}).tasks == R"({"x":"1","y":"2"})"
+                                                                   "\n");
+    CHECK(read_csv("\"a,\nx,y\nz,w\n", {.header_line = 2}).tasks == R"({"x":"z","y":"w"})"
+                                                                    "\n");
+    CHECK(read_csv("name\nLee, Bo\n", {.header_line = 1}).tasks == R"({"name":"Lee, Bo"})"
+                                                                   "\n");
+    CHECK(read_csv("x,y\n", {.lacks_header = true}).tasks == R"({"1":"x","2":"y"})"
+                                                             "\n");
+    CHECK(read_csv("a,b\n1\n1,2,3\n", {.allows_ragged_rows = true}).tasks ==
+          R"({"a":"1","b":""})"
+          "\n"
+          R"({"a":"1","b":"2","3":"3"})"
+          "\n");
+    const input_options windows{.format = input_format::csv,
+                                .encoding = text_encoding::windows_1252};
+    CHECK(read_text(windows, "a\n\x80\xf6\x9f\n").tasks == R"({"a":"€öŸ"})"
+                                                           "\n");
+    CHECK(read_text(windows, "\ufeffa\n€\n").tasks == R"({"a":"€"})"
+                                                      "\n");
+}
+
+TEST_CASE("with separator and header given, a row is read as soon as it ends") {
+    input_reader reader({.format = input_format::csv, .csv = {.separator = ',', .header_line = 1}});
+    const record_batch& batch = reader.read("a,b\n1,2\n3,", false);
+    CHECK(batch.preamble == "a,b\n");
+    REQUIRE(batch.records.size() == 1);
+    CHECK(batch.records.front().framed == "1,2\n");
+}
+
+TEST_CASE("JSON records give the same tasks however they are laid out") {
+    for (const char* each : {R"([{"a":1.50,"s":"] \" }"},{"a":[1,{}]}])",
+                             "\ufeff[\r\n  {\r\n    \"a\": 1.50,\r\n    \"s\": \"] \\\" }\"\r\n  "
+                             "},\r\n  {\"a\": [1, {}]},\r\n]\r\n",
+                             R"({"a":1.50,"s":"] \" }"})"
+                             "\n\n"
+                             R"({"a":[1,{}]})",
+                             "{\n\"a\":1.50,\n\"s\":\"] \\\" }\"\n}\n{\n\"a\":[1,\n{}]\n}\n"}) {
+        CAPTURE(each);
+        CHECK(read_records(each).tasks == R"({"a":1.50,"s":"] \" }"})"
+                                          "\n"
+                                          R"({"a":[1,{}]})"
+                                          "\n");
+    }
+    CHECK(read_records(R"(["a b\u00e4", 12345678901234567890123, null, [1, 2]])").tasks ==
+          "a bä\n12345678901234567890123\nnull\n[1,2]\n");
+    CHECK(read_records(" [ ] ").tasks.empty());
+    const std::string deep =
+        "{\"a\":" + std::string(100'000, '[') + std::string(100'000, ']') + "}";
+    CHECK(read_records(deep).tasks == deep + "\n");
+}
+
+TEST_CASE("a broken JSON record costs only itself") {
+    for (const char* each : {"{\"a\":1", "{\"a\":\"x", "{'a':1}", "1,2,3", "\"a\",\"b\"",
+                             "{\"a\":1 2}", "{\"a\":\"\xf6\"}"}) {
+        const read_result result = read_records(std::string("{}\n") + each + "\n{\"b\":2}\n");
+        CHECK_MESSAGE(result.tasks.starts_with("{}\n2: "), result.tasks);
+        CHECK(result.tasks.ends_with("\n{\"b\":2}\n"));
+    }
+    CHECK(read_records("\n[1,\n23")
+              .tasks.starts_with("1\nline 2: the array that starts here is not closed"));
+    CHECK(read_records(R"({"items":[{"a":1}]})").warnings.starts_with("the input is one object"));
+}
+
+TEST_CASE("plain lines that look like another format get one warning") {
+    CHECK(read_text({}, "name,city\nAnn,Oslo\nBo,Rome\n")
+              .warnings.starts_with("stdin looks like CSV"));
+    for (const char* each : {"[\n  {\n", R"([{"a":1},{"a":2}])", "[{\"a\":1},\n{\"a\":2}]\n"})
+        CHECK(read_text({}, each).warnings.starts_with("stdin looks like a JSON array"));
+    for (const char* each :
+         {"1,2\n3,4\n", "Hello, world\nBye, world\n", "a,b\n", "[\"a\"]\n[\"b\"]\n", "[info] a\n",
+          "{\"a\":1,\"b\":2}\n{\"a\":1,\"b\":2}\n", ""})
+        CHECK(read_text({}, each).warnings.empty());
+    CHECK(read_text({.suggests_format = false}, "name,city\nAnn,Oslo\n").warnings.empty());
+}
+
+} // namespace taskwire::tools

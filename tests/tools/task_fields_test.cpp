@@ -1,0 +1,65 @@
+#include <worker/task_fields.hpp>
+
+#include <doctest/doctest.h>
+
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// The text for the placeholder in `argument`, or else all variables; or what is wrong.
+std::string field_text(std::string_view body, const std::string& argument) {
+    task_fields found;
+    std::string text;
+    const auto warn = [&text](const std::string& warning) { text += "[" + warning + "]"; };
+    if (std::string fault = read_fields(body, {"command", argument}, true, warn, found);
+        !fault.empty())
+        return fault;
+    for (const std::string& each : found.variables)
+        text += each + " ";
+    return found.placeholders.empty() ? text : found.placeholders.front().second;
+}
+
+} // namespace
+
+TEST_CASE("a field is its text, or its JSON as it is written") {
+    const std::string body =
+        R"({"s":"a\n\u00e4","n":1.50,"o":{"b":{"c":true}},"x.y":"dot","d":1,"d":2,"headers":{"n":1e99}})";
+    CHECK(field_text(body, "{.s}") == "a\nä");
+    CHECK(field_text(body, "-n={.n}!") == "1.50");
+    CHECK(field_text(body, "{.o.b}") == R"({"c":true})");
+    CHECK(field_text(body, "{.o.b.c}") == "true");
+    CHECK(field_text(body, "{.x.y}") == "dot");
+    CHECK(field_text(body, "{.d}") == "2");
+    CHECK(field_text(body, "{.headers.n}") == "1e99");
+}
+
+TEST_CASE("a field that cannot be passed is named") {
+    CHECK(field_text(R"({"a":null})", "{.a}") == "field 'a' is missing or null");
+    CHECK(field_text(R"({"a":"b"})", "{.a.b}") == "field 'a.b' is missing or null");
+    CHECK(field_text("[1]", "{.a}") == "the body is not a JSON object, so it has no field 'a'");
+    CHECK(field_text("{", "").starts_with("the body is not a JSON object (not JSON: "));
+    CHECK(field_text(R"({"a":"\u0000"})", "{.a}").starts_with("field 'a' contains NUL"));
+    CHECK(field_text(R"({"a":")" + std::string(102'401, 'x') + "\"}", "$TASK_FIELD_A")
+              .starts_with("field 'a' is larger than 100 KiB"));
+}
+
+TEST_CASE("a variable is required if the command line reads it without a default") {
+    CHECK(field_text(R"({"first name":"Ann","b":null})", "${TASK_FIELD_B:-} ${TASK_FIELD_C+x}") ==
+          "TASK_FIELD_FIRST_NAME=Ann ");
+    for (const char* each : {"rm $TASK_FIELD_B/x", "${TASK_FIELD_B}", "${TASK_FIELD_B%.png}"})
+        CHECK(field_text(R"({"b":null})", each) ==
+              "the field for $TASK_FIELD_B is missing or null");
+    const std::string twins = R"({"a b":1,"a_b":2})";
+    CHECK(field_text(twins, "$TASK_FIELD_A_B").starts_with("fields 'a b' and 'a_b' have the same"));
+    CHECK(field_text(twins, "").starts_with("[$TASK_FIELD_A_B is not set"));
+}
+
+TEST_CASE("other braces are not placeholders") {
+    CHECK(find_field_placeholders("{.} {} {.a {.b c}{{.d}}") ==
+          std::vector<std::string>{"b c", "d"});
+}
+
+} // namespace taskwire::tools::worker

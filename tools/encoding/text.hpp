@@ -1,0 +1,17 @@
+#pragma once
+
+#include <string_view>
+
+namespace taskwire::tools {
+
+/// What some editors put before text in UTF-8: the byte order mark.
+inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
+
+/// If the start of a text shows that it is UTF-16, the encoding's name for iconv: "UTF-16" with a
+/// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
+std::string_view detect_utf16(std::string_view text);
+
+/// Without the blanks and line ends around it, also those of web pages (U+00A0).
+std::string_view trimmed(std::string_view text);
+
+} // namespace taskwire::tools

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <input/record.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace taskwire::tools {
+
+/// What the user says about a CSV file. Everything else is detected.
+struct csv_options {
+    std::optional<char> separator = {};
+    std::optional<std::uint64_t> header_line = {};
+    bool lacks_header = false;
+    std::vector<std::string> columns = {}; // instead of the names in the header
+    bool allows_ragged_rows = false;
+};
+
+/// How to read the rows of a CSV file.
+struct csv_layout {
+    std::optional<char> separator = {};    // none for a single column
+    std::vector<std::string> columns = {}; // "" for one without a name, which must stay empty
+    std::size_t preamble_size = 0;         // bytes before the first row
+    std::uint64_t first_line = 1;          // of the first row
+    std::vector<std::string> warnings = {};
+    std::optional<input_fault> fault = {};
+};
+
+/// Finds the layout from the start of a file in UTF-8. Returns nothing if it needs more text. The
+/// result does not depend on how much more than that it gets.
+std::optional<csv_layout> find_layout(std::string_view text, bool is_last,
+                                      const csv_options& options);
+
+/// The remedy for text that is not UTF-8.
+inline constexpr std::string_view encoding_remedy =
+    "give --encoding windows-1252, or convert the input with iconv";
+
+} // namespace taskwire::tools

@@ -1,0 +1,45 @@
+#pragma once
+
+#include <input/csv_layout.hpp>
+#include <input/csv_scanner.hpp>
+#include <input/record.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace taskwire::tools {
+
+/// Turns the rows of a CSV file in UTF-8 into JSON objects. It does no I/O, and once it knows the
+/// layout, it holds at most one incomplete row.
+class csv_reader {
+  public:
+    csv_reader(csv_options options, bool keeps_empty_rows)
+        : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows) {}
+
+    /// Adds the rows that `chunk` completes to `out`. Do not call it again after a fault.
+    void read(std::string_view chunk, bool is_last, record_batch& out);
+
+  private:
+    void start(csv_layout layout, record_batch& out);
+    bool is_skipped(const csv_row& row, record_batch& out) const;
+    std::string write_object(const csv_row& row, std::string& out) const;
+
+    csv_options options_;
+    bool keeps_empty_rows_;
+    std::optional<csv_scanner> scanner_; // once the layout is known
+    std::vector<std::string> columns_;
+    std::vector<std::string> keys_; // their names in JSON; "" for those without one
+    std::size_t named_width_ = 0;   // up to the last name
+    std::string buffer_;
+    std::size_t taken_ = 0;     // bytes of buffer_ that are out
+    std::uint64_t dropped_ = 0; // bytes of the stream before buffer_
+    std::uint64_t number_ = 0;
+    std::deque<std::string> bodies_; // of the last batch
+};
+
+} // namespace taskwire::tools

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// What the first rows of a CSV file suggest about its separator and its header.
+namespace taskwire::tools {
+
+struct sample_row {
+    std::vector<std::string> cells;
+    std::string_view fault;
+    std::uint64_t line = 0;
+    std::size_t end = 0; // its offset in the sampled text
+    std::uint64_t next_line = 0;
+    bool follows_empty_row = false;
+
+    /// The number of cells up to the last one that is not blank.
+    std::size_t width() const;
+};
+
+/// The first rows that are not empty, as they are with one separator.
+struct csv_sample {
+    std::optional<char> separator;
+    std::vector<sample_row> rows = {};
+};
+
+/// `line` is the number of the first line of `text`. An incomplete row is left out.
+csv_sample take_sample(std::string_view text, bool is_last, std::optional<char> separator,
+                       std::uint64_t line, std::size_t row_count_max);
+
+/// The number of rows that agree on a number of cells above one; 0 if the separator does not fit.
+/// With `starts_with_header` they must agree with the first row.
+std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_header);
+
+/// The index of the first row that is as wide as most rows.
+std::size_t find_first_full_row(const csv_sample& sample);
+
+/// The index of the header. It is 0 unless the rows above it clearly are titles.
+std::size_t find_header(const csv_sample& sample);
+
+/// True if all cells could be names of columns: words, not numbers, paths or sentences.
+bool looks_like_header(const sample_row& row);
+
+} // namespace taskwire::tools

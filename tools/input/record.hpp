@@ -1,0 +1,50 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace taskwire::tools {
+
+/// One task of the input, or a piece of one that is too large.
+struct record {
+    std::string_view body = {}; // not valid if it is too large
+    /// The bytes that give the same task when they are read again, including the delimiter.
+    std::string_view framed = {};
+    std::uint64_t at = 0;     // the offset of `framed` in the stream that all of them form
+    std::uint64_t number = 0; // of the record, from 1, without skipped empty ones
+    std::uint64_t line = 0;   // where it starts, as an editor shows it
+    bool too_large = false;
+    bool begins = true;     // `framed` is the first piece
+    bool ends = true;       // and the last one
+    std::string fault = {}; // why it cannot be a task; "" if it can
+};
+
+/// Why the rest of the input cannot be read.
+struct input_fault {
+    std::string problem;
+    std::string remedy;
+};
+
+/// What a reader has found in one chunk of its input.
+/// *Lifetimes*: the views are valid until the reader gets the next chunk. All `framed` views point
+/// into one buffer, in order.
+struct record_batch {
+    std::string_view preamble = {}; // what precedes the first record, such as a CSV header
+    std::vector<record> records = {};
+    std::vector<std::string> warnings = {};
+    std::optional<input_fault> fault = {}; // after these records
+
+    void clear() {
+        preamble = {};
+        records.clear();
+        warnings.clear();
+    }
+};
+
+/// A CSV row or JSON record must fit into memory. No broker accepts a larger message.
+inline constexpr std::size_t record_size_max = std::size_t{512} << 20U;
+
+} // namespace taskwire::tools

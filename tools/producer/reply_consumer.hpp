@@ -1,0 +1,62 @@
+#pragma once
+
+#include <broker/connection_watch.hpp>
+#include <producer/options.hpp>
+#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_plan.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::producer {
+
+/// The reply queue of --wait, and its consumer. It has a connection of its own, because a broker
+/// with an alarm reads no acknowledgements from one that publishes.
+/// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
+/// *Thread safety*: none; everything on the strand.
+class reply_consumer {
+  public:
+    struct handlers {
+        /// The reply is acknowledged afterwards.
+        std::function<void(const delivery&)> on_reply;
+        /// No more replies can come.
+        std::function<void(const advice&)> on_lost;
+    };
+
+    reply_consumer(const strand& executor, const producer_options& options,
+                   const connect_options& to, reporter& log, handlers report);
+
+    const std::string& queue() const { return queue_.name(); }
+    bool is_connected() const { return is_connected_; }
+
+    /// Returns what stands in the way, if anything does.
+    asio::awaitable<std::optional<advice>> open();
+    /// Until now the publisher's connection has reported them.
+    void report_outages() { reports_outages_ = true; }
+    /// Of the work queue; nothing if the broker does not tell.
+    asio::awaitable<std::optional<queue_counts>> count_tasks();
+    /// Deletes the queue, if the broker can be reached.
+    asio::awaitable<void> close();
+
+  private:
+    asio::awaitable<void> consume();
+
+    strand strand_;
+    const producer_options& options_;
+    reporter& log_;
+    handlers report_;
+    planned_queue queue_;
+    advice_context context_;
+    connection_watch watch_;
+    client_options how_;
+    client client_;
+    consumer consumer_;
+    bool is_connected_ = false;
+    bool reports_outages_ = false;
+    bool is_closing_ = false;
+};
+
+} // namespace taskwire::tools::producer

@@ -1,0 +1,235 @@
+#include <producer/result_collector.hpp>
+
+#include <console/progress.hpp>
+#include <io/escalate.hpp>
+#include <producer/results.hpp>
+#include <task_format/reply.hpp>
+#include <units/duration.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace taskwire::tools::producer {
+
+namespace {
+
+constexpr std::size_t unread_size_max = std::size_t{1} << 20U;
+constexpr std::size_t unread_count_max = 10'000;
+
+/// How long no reply may come before the producer says what it is waiting for.
+constexpr std::chrono::seconds first_silence_max{5};
+constexpr std::chrono::seconds later_silence_max{60};
+
+/// 0 if the reply is not for one of our tasks.
+std::uint64_t number_of(const delivery& reply) {
+    const std::string_view text = reply.properties().correlation_id.value_or("");
+    std::uint64_t number = 0;
+    const auto [stop, fault] = std::from_chars(text.begin(), text.end(), number);
+    return fault == std::errc{} && stop == text.end() ? number : 0;
+}
+
+/// Until tasks that are published now can start.
+std::chrono::milliseconds delay_of(const producer_options& options) {
+    const std::chrono::milliseconds none{0};
+    if (!options.begin_at)
+        return options.delay.value_or(none);
+    return std::max(none, std::chrono::ceil<std::chrono::milliseconds>(
+                              *options.begin_at - std::chrono::system_clock::now()));
+}
+
+} // namespace
+
+result_collector::result_collector(const strand& executor, const producer_options& options,
+                                   const connect_options& to, reporter& log, handlers report)
+    : strand_(executor),
+      options_(options),
+      log_(log),
+      report_(std::move(report)),
+      replies_(executor, options, to, log,
+               {[this](const delivery& reply) { on_reply(reply); },
+                [this](const advice& why) { give_up(why.problem, why.remedy); }}),
+      ledger_(options.keeps_order, report_.on_settled),
+      out_(executor, STDOUT_FILENO),
+      timeout_(executor),
+      stopped_(executor),
+      rate_(clock::now()) {
+    out_.on_taken([this] { print(); });
+    out_.on_failure([this](std::error_code why) {
+        ledger_.abandon();
+        give_up(why == std::errc::broken_pipe ? "the reader of stdout has gone away"
+                                              : "cannot write to stdout: " + why.message());
+    });
+    if (log.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
+        log.line().share_terminal_with(out_);
+}
+
+void result_collector::start() {
+    asio::co_spawn(strand_, watch_silence(), escalate);
+    if (!options_.wait_timeout)
+        return;
+    timeout_.expires_after(*options_.wait_timeout);
+    timeout_.async_wait([this](std::error_code cancelled) {
+        if (!cancelled)
+            give_up("--wait-timeout has expired");
+    });
+}
+
+void result_collector::add(const tracked_task& task) {
+    ++added_count_;
+    ledger_.add(task);
+    if (!is_waiting_)
+        ledger_.on_unconfirmed(task.number); // it is not published
+}
+
+void result_collector::on_published(const tracked_task& task, bool is_confirmed) {
+    if (!is_confirmed) {
+        ledger_.on_unconfirmed(task.number);
+        return print();
+    }
+    if (unanswered_count() == 0)
+        silent_since_ = clock::now() + delay_of(options_);
+    ++confirmed_count_;
+}
+
+/// A reply can overtake the confirm of its task.
+std::uint64_t result_collector::unanswered_count() const {
+    return confirmed_count_ - std::min(confirmed_count_, counts_.done + counts_.failed);
+}
+
+void result_collector::on_reply(const delivery& reply) {
+    const std::uint64_t number = number_of(reply);
+    if (!ledger_.on_reply(number, reply.headers().bytes(), reply.body()))
+        return;
+    silent_since_ = clock::now();
+    const reply_status status = parse_reply_headers(reply.headers());
+    ++(status.error ? counts_.failed : counts_.done);
+    if (status.error)
+        log_.error(fmt::format("{} failed: {}", label_of(ledger_.task(number), options_.input),
+                               *status.error));
+    if (ledger_.fault()) {
+        give_up("cannot write results to a temporary file: " + ledger_.fault().message(),
+                "set $TMPDIR to a folder with enough space");
+    }
+    print();
+}
+
+void result_collector::print() {
+    settle_printed();
+    while (out_.pending() < unread_size_max && unread_.size() < unread_count_max &&
+           !out_.is_closed()) {
+        const std::optional<result_ledger::result> next = ledger_.next_result();
+        if (!next)
+            break;
+        if (options_.print == print_choice::json)
+            out_.write(result_line(next->task,
+                                   parse_reply_headers(table_view::of_validated(next->headers)),
+                                   next->output));
+        else
+            out_.write(next->output);
+        unread_.push_back({next->task.number, out_.queued()});
+        settle_printed();
+    }
+    if (ledger_.is_settled())
+        report_.on_change();
+}
+
+void result_collector::settle_printed() {
+    for (; !unread_.empty() && unread_.front().end <= out_.written(); unread_.pop_front())
+        ledger_.on_printed(unread_.front().number);
+}
+
+void result_collector::give_up(const std::string& problem, const std::string& remedy) {
+    if (is_waiting_)
+        log_.error(problem, remedy);
+    stop_waiting();
+    report_.on_given_up();
+}
+
+void result_collector::stop_waiting() {
+    is_waiting_ = false;
+    timeout_.cancel();
+    stopped_.now();
+    ledger_.stop_waiting();
+    print();
+}
+
+/// Says once that no worker is there, and once that tasks are taken without a reply.
+asio::awaitable<void> result_collector::watch_silence() {
+    bool has_missed_workers = false;
+    while (is_waiting_) {
+        co_await stopped_.wait_for(std::chrono::seconds{1});
+        const bool has_replies = counts_.done + counts_.failed > 0;
+        const std::chrono::seconds limit = has_replies ? later_silence_max : first_silence_max;
+        const auto is_silent = [&] {
+            return is_waiting_ && replies_.is_connected() && unanswered_count() > 0 &&
+                   clock::now() >= silent_since_ + limit;
+        };
+        if (!is_silent())
+            continue;
+        const std::optional<queue_counts> tasks = co_await replies_.count_tasks();
+        if (!is_silent())
+            continue;
+        if (!tasks || tasks->ready < unanswered_count()) {
+            log_.warning(fmt::format(
+                "no reply for {}, although tasks have been taken; they may still be running or "
+                "waiting for a retry, or the workers may lack --reply",
+                spell_duration(limit)));
+            co_return;
+        }
+        if (tasks->consumers == 0 && !std::exchange(has_missed_workers, true))
+            log_.warning(fmt::format(
+                "no worker is taking tasks from '{}'; start one with taskwire worker --reply",
+                options_.queue));
+        silent_since_ = clock::now();
+    }
+}
+
+void result_collector::stop() {
+    is_waiting_ = false;
+    timeout_.cancel();
+    stopped_.now();
+    out_.detach();
+}
+
+result_counts result_collector::finish() {
+    out_.on_taken({});
+    out_.finish(std::chrono::milliseconds::zero());
+    settle_printed();
+    ledger_.abandon();
+    counts_.missing = ledger_.missing_count();
+    if (const std::optional<tracked_task>& first = ledger_.first_missing()) {
+        const std::string label = label_of(*first, options_.input);
+        log_.error(
+            counts_.missing == 1
+                ? fmt::format("the result of {} is missing", label)
+                : fmt::format("{} results are missing, starting with {}", counts_.missing, label),
+            options_.rejects.empty()
+                ? "tasks that are still in the queue will run anyway"
+                : fmt::format(
+                      "{} has these tasks; those that are still in the queue will run anyway",
+                      options_.rejects));
+    }
+    return counts_;
+}
+
+std::string result_collector::render_progress(std::optional<std::uint64_t> total,
+                                              std::size_t width) {
+    const auto now = clock::now();
+    const std::uint64_t count = counts_.done + counts_.failed;
+    rate_.add(count - std::exchange(shown_count_, count), now);
+    const std::uint64_t unread_count = total > added_count_ ? total.value_or(0) - added_count_ : 0;
+    return render(result_progress{.done = counts_.done,
+                                  .failed = counts_.failed,
+                                  .remaining = ledger_.awaited_count() + unread_count,
+                                  .rate_per_s = rate_.rate_per_s(now),
+                                  .is_connected = replies_.is_connected()},
+                  width);
+}
+
+} // namespace taskwire::tools::producer

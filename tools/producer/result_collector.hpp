@@ -1,0 +1,92 @@
+#pragma once
+
+#include <console/rate_meter.hpp>
+#include <console/summary.hpp>
+#include <io/output.hpp>
+#include <io/wake_up.hpp>
+#include <producer/reply_consumer.hpp>
+#include <producer/result_ledger.hpp>
+
+#include <asio/steady_timer.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::producer {
+
+/// --wait: takes the replies to a producer's tasks, and prints them. A slow reader of stdout does
+/// not hold up the replies, which wait in the ledger.
+/// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
+/// *Thread safety*: none; everything on the strand.
+class result_collector {
+  public:
+    struct handlers {
+        result_ledger::sink on_settled;
+        /// is_settled() may have become true.
+        std::function<void()> on_change;
+        /// It waits for no more replies, and has said why: further tasks must not be published.
+        std::function<void()> on_given_up;
+    };
+
+    result_collector(const strand& executor, const producer_options& options,
+                     const connect_options& to, reporter& log, handlers report);
+
+    reply_consumer& replies() { return replies_; }
+
+    /// Starts --wait-timeout.
+    void start();
+    void add(const tracked_task& task);
+    void on_published(const tracked_task& task, bool is_confirmed);
+    /// Results that have arrived are still printed.
+    void stop_waiting();
+    bool is_waiting() const { return is_waiting_; }
+    /// True if each task's result is printed or missing.
+    bool is_settled() const { return ledger_.is_settled(); }
+    /// Results that are not printed yet count as missing.
+    void abandon() { ledger_.abandon(); }
+    /// Lets the event loop end.
+    void stop();
+    /// After the event loop. Reports the missing results.
+    result_counts finish();
+
+    /// `total`: the tasks in the input, if that is known.
+    std::string render_progress(std::optional<std::uint64_t> total, std::size_t width);
+
+  private:
+    using clock = std::chrono::steady_clock;
+    struct unread_result {
+        std::uint64_t number = 0;
+        std::uint64_t end = 0; // in stdout
+    };
+
+    void on_reply(const delivery& reply);
+    std::uint64_t unanswered_count() const;
+    void print();
+    void settle_printed();
+    void give_up(const std::string& problem, const std::string& remedy = {});
+    asio::awaitable<void> watch_silence();
+
+    strand strand_;
+    const producer_options& options_;
+    reporter& log_;
+    handlers report_;
+    reply_consumer replies_;
+    result_ledger ledger_;
+    output out_;
+    std::deque<unread_result> unread_;
+    asio::steady_timer timeout_;
+    wake_up stopped_;
+    clock::time_point silent_since_; // the last reply, or when there was none to wait for
+    rate_meter rate_;
+    result_counts counts_;
+    std::uint64_t added_count_ = 0;
+    std::uint64_t confirmed_count_ = 0;
+    std::uint64_t shown_count_ = 0; // of results, when progress was shown last
+    bool is_waiting_ = true;
+};
+
+} // namespace taskwire::tools::producer

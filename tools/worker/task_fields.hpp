@@ -1,0 +1,36 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+/// --fields: the members of a task's JSON body, for a command's arguments and environment.
+namespace taskwire::tools::worker {
+
+struct task_fields {
+    /// Each placeholder in the command, such as "{.a.b}", with its text.
+    std::vector<std::pair<std::string, std::string>> placeholders;
+    std::vector<std::string> variables; // NAME=value
+};
+
+/// Finds the fields that `command` names, as a placeholder or as a variable without a default, and
+/// makes a variable of each top-level field that fits into one. A string gives its text, null
+/// counts as missing, and all other values stay JSON, as they are written. `warn` hears of fields
+/// that have no variable. *Errors*: returns what is wrong, "" if nothing is; `out` is then
+/// assigned.
+std::string read_fields(std::string_view body, const std::vector<std::string>& command,
+                        bool has_placeholders, const std::function<void(const std::string&)>& warn,
+                        task_fields& out);
+
+/// Also removes those of another task, which a worker has if a command has started it.
+void set_field_variables(const task_fields& fields, std::vector<std::string>& environment);
+
+/// The names in all `{.name}` of a text.
+std::vector<std::string> find_field_placeholders(std::string_view text);
+
+/// `first name` gives TASK_FIELD_FIRST_NAME.
+std::string field_variable(std::string_view name);
+
+} // namespace taskwire::tools::worker
