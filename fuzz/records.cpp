@@ -29,7 +29,7 @@ reading read_all(const tools::input_options& options, std::string_view stream,
         const std::string piece(stream.substr(0, piece_size)); // so that ASan sees a stale view
         stream.remove_prefix(piece.size());
         is_last = piece.empty();
-        const tools::record_batch& batch = reader.read(piece, is_last);
+        const tools::record_batch& batch = reader.read(piece, tools::more_after(piece.size()));
         for (const tools::record& each : batch.records) {
             result.notes += std::to_string(each.line) + each.fault + "\n";
             if (each.fault.empty()) {

@@ -46,7 +46,7 @@ packages_of() {
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \
-            npm amqp-tools strace valgrind python3-celery parallel
+            npm amqp-tools strace valgrind python3-celery parallel time
         ;;
     captures)
         echo g++ tshark python3-pika python3-amqp amqp-tools ruby-bunny librabbitmq-dev golang-go \

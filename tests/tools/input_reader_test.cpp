@@ -17,7 +17,7 @@ std::string read_in_pieces(const input_options& options, std::string_view text, 
     std::string result;
     for (bool is_last = false; !is_last; text.remove_prefix(std::min(size, text.size()))) {
         is_last = text.empty();
-        const record_batch& batch = reader.read(text.substr(0, size), is_last);
+        const record_batch& batch = reader.read(text.substr(0, size), more_after(text.size()));
         for (const record& each : batch.records)
             result += (each.fault.empty() ? std::string(each.body)
                                           : std::to_string(each.line) + ": " + each.fault) +
@@ -111,10 +111,24 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
         {"a,b\n1,2\n\"3\"x,4\n", "3: text follows a closing quote"},
         {"[{\"a\":1,\"b\":2}]", "stdin is JSON, not CSV; use --records"},
         {"PK\3\4", "stdin is a workbook"}};
+    CHECK(read_csv({"\x0a\x4e\x0b\x4e,\0x\0", 8}).mentions("give --encoding utf-16"));
     for (const auto& each : cases) {
         const read_result result = read_csv(each.first);
         CHECK_MESSAGE(result.mentions(each.second), result.tasks);
     }
+}
+
+TEST_CASE("a damaged row does not decide the separator") {
+    CHECK(read_csv("a;1,5;x\nb;2,5;y\nc;2,5\n", {.lacks_header = true}).mentions("could be"));
+    CHECK(read_csv("a\nb,1\nc,2\n", {.lacks_header = true, .columns = {"p", "s"}})
+              .mentions(R"({"p":"b","s":"1"})"));
+    CHECK(read_csv("a.jpg,10\nb.jpg,20\n").warnings.starts_with("line 1 is taken as the header"));
+}
+
+TEST_CASE("rows that were read before a stop are not held back") {
+    input_reader reader({.format = input_format::csv});
+    CHECK(reader.read("a,b\n1,2\n3,", more_input::expected).records.empty());
+    CHECK(reader.read("", more_input::abandoned).records.size() == 1);
 }
 
 TEST_CASE("each option settles its ambiguity") {
@@ -143,7 +157,7 @@ TEST_CASE("each option settles its ambiguity") {
 
 TEST_CASE("with separator and header given, a row is read as soon as it ends") {
     input_reader reader({.format = input_format::csv, .csv = {.separator = ',', .header_line = 1}});
-    const record_batch& batch = reader.read("a,b\n1,2\n3,", false);
+    const record_batch& batch = reader.read("a,b\n1,2\n3,", more_input::expected);
     CHECK(batch.preamble == "a,b\n");
     REQUIRE(batch.records.size() == 1);
     CHECK(batch.records.front().framed == "1,2\n");
@@ -179,7 +193,13 @@ TEST_CASE("a broken JSON record costs only itself") {
         CHECK(result.tasks.ends_with("\n{\"b\":2}\n"));
     }
     CHECK(read_records("\n[1,\n23")
-              .tasks.starts_with("1\nline 2: the array that starts here is not closed"));
+              .tasks.starts_with("1\n3: the input ends within this record\nline 2: the array that "
+                                 "starts here is not closed"));
+    for (const char* each : {"[{\"a\":\"x},\n{}]", "[{\n\"a\":\"x,\n\"b\":[\n1\n]},\n{}]"}) {
+        const std::string tasks = read_records(each).tasks;
+        CHECK(tasks.starts_with("1: not JSON"));
+        CHECK(tasks.substr(tasks.find('\n')) == "\n{}\n");
+    }
     CHECK(read_records(R"({"items":[{"a":1}]})").warnings.starts_with("the input is one object"));
 }
 

@@ -25,8 +25,8 @@ std::string field_text(std::string_view body, const std::string& argument) {
 } // namespace
 
 TEST_CASE("a field is its text, or its JSON as it is written") {
-    const std::string body =
-        R"({"s":"a\n\u00e4","n":1.50,"o":{"b":{"c":true}},"x.y":"dot","d":1,"d":2,"headers":{"n":1e99}})";
+    const std::string body = R"({"s":"a\n\u00e4","n":1.50,"o":{"b":{"c":true}},"x.y":"dot",)"
+                             R"("d":1,"d":2,"headers":{"n":1e99}})";
     CHECK(field_text(body, "{.s}") == "a\nä");
     CHECK(field_text(body, "-n={.n}!") == "1.50");
     CHECK(field_text(body, "{.o.b}") == R"({"c":true})");
@@ -39,6 +39,8 @@ TEST_CASE("a field is its text, or its JSON as it is written") {
 TEST_CASE("a field that cannot be passed is named") {
     CHECK(field_text(R"({"a":null})", "{.a}") == "field 'a' is missing or null");
     CHECK(field_text(R"({"a":"b"})", "{.a.b}") == "field 'a.b' is missing or null");
+    CHECK(field_text(R"({"Path":1})", "{.path}").ends_with("did you mean 'Path'?"));
+    CHECK(field_text(R"({"a":1})", "$TASK_FIELD_a").ends_with("variables are in upper case"));
     CHECK(field_text("[1]", "{.a}") == "the body is not a JSON object, so it has no field 'a'");
     CHECK(field_text("{", "").starts_with("the body is not a JSON object (not JSON: "));
     CHECK(field_text(R"({"a":"\u0000"})", "{.a}").starts_with("field 'a' contains NUL"));
@@ -58,7 +60,7 @@ TEST_CASE("a variable is required if the command line reads it without a default
 }
 
 TEST_CASE("other braces are not placeholders") {
-    CHECK(find_field_placeholders("{.} {} {.a {.b c}{{.d}}") ==
+    CHECK(find_field_placeholders("{.} {} {.a {.b c}{.d}} {{.Id}}") ==
           std::vector<std::string>{"b c", "d"});
 }
 

@@ -44,7 +44,22 @@ class Faults(ResultCase):
         self.channel.queue_delete(target)
         gate.let_go()
         self.finish(worker, 0)
-        self.assertEqual(self.bodies(target), ["a", "b"])
+        self.assertCountEqual(self.bodies(target), ["a", "b"])
+
+    def test_output_that_may_be_incomplete_fails_the_task(self):
+        target, gate = self.other_queue("next"), self.gate()
+        self.addCleanup(gate.let_go, 2)
+        self.publish(b"a", b"b")
+        self.work("--then", target, "--once", self.queue, "--shell", f"cat; ({gate.shell()}) &", expect=1)
+        self.assertIn("a background process kept stdout open", self.error_of_failed())
+        self.work("--then", target, "--once", self.queue, "--shell", f"cat; ({gate.shell()}) >/dev/null &")
+        self.assertEqual(self.bodies(target), ["b"])
+
+    def test_the_timeout_also_limits_a_stalled_reader(self):
+        self.start("--reply", self.queue, "head", "-c", "{}", "/dev/zero")
+        producer, _ = self.start_producer("--wait-timeout", "2s", "1000000")
+        self.hear(producer, "0 done, 0 failed, 1 missing")
+        self.finish(producer, 75)
 
     def test_must_exist_covers_the_next_queue(self):
         self.channel.queue_declare(self.failed, durable=True)

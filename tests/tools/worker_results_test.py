@@ -107,8 +107,9 @@ class Wait(ResultCase):
         self.assertEqual(self.bodies(), ['{"a":1}', "[2,3]", "b"])
 
     def test_a_worker_without_reply_is_suspected(self):
-        self.start(self.queue, "true")
+        worker = self.start(self.queue, "true")
         self.hear(self.start_producer("a")[0], "the workers may lack --reply")
+        self.hear(worker, "this worker lacks --reply")
 
 
 class Reply(ResultCase):
@@ -210,7 +211,9 @@ class Fields(ResultCase):
         env = {**os.environ, "TASK_FIELD_X": "outer"}
         command = ["sh", "-c", 'echo "$0" "${TASK_FIELD_X-unset}"', "{.v}"]
         self.publish(b'{"v":1}', b'{"v":1}')
-        self.assertEqual(self.work("--once", self.queue, *command, env=env)[0], b"{.v} outer\n")
+        out, err = self.work("--once", self.queue, *command, env=env)
+        self.assertEqual(out, b"{.v} outer\n")
+        self.assertIn("which need --fields", err)
         self.assertEqual(self.work("--once", "--fields", self.queue, *command, env=env)[0], b"1 unset\n")
 
     def test_what_makes_no_sense_is_refused(self):
@@ -218,6 +221,7 @@ class Fields(ResultCase):
                                 (["--fields", "env", "bash", "-ec", "echo {.a}"], "could inject code"),
                                 (["--fields", "--stay-open", "cat"], "--stay-open"), (["--reply"], "needs a COMMAND"),
                                 (["--then", "q", "--batch", "2", "cat"], "--batch"),
+                                (["--fields", "echo", "{.first", "name}"], "closing brace"),
                                 (["--then-format", "null", "cat"], "needs --then")):
             self.assertIn(text, self.work(self.queue, *arguments, expect=64)[1])
 

@@ -38,10 +38,11 @@ std::optional<input_fault> check_format(std::string_view text) {
 /// Finds a layout step by step. Each step can set its fault.
 class layout_finder {
   public:
-    layout_finder(std::string_view text, bool is_last, const csv_options& options)
+    layout_finder(std::string_view text, more_input more, const csv_options& options)
         : text_(text.substr(0, sample_size_max)),
-          is_whole_(is_last && text.size() <= sample_size_max),
-          can_grow_(!is_last && text.size() <= sample_size_max),
+          is_whole_(more == more_input::none && text.size() <= sample_size_max),
+          can_grow_(more != more_input::none && text.size() <= sample_size_max),
+          is_hurried_(more == more_input::abandoned),
           options_(options),
           layout_{.separator = options.separator} {}
 
@@ -50,7 +51,8 @@ class layout_finder {
         const std::vector<csv_sample> samples = take_samples();
         if (samples.empty())
             return std::nullopt;
-        layout_.fault = check_format(rest());
+        if (row_count() > 1)
+            layout_.fault = check_format(rest());
         const csv_sample sample = choose_sample(samples);
         layout_.separator = sample.separator;
         if (!layout_.fault && sample.rows.empty())
@@ -103,7 +105,7 @@ class layout_finder {
         for (const char each : layout_.separator ? std::string(1, *layout_.separator)
                                                  : std::string(usual_separators)) {
             result.push_back(sample_with(each));
-            if (can_grow_ && result.back().rows.size() < row_count())
+            if (can_grow_ && result.back().rows.size() < (is_hurried_ ? 1 : row_count()))
                 return {};
         }
         return result;
@@ -113,12 +115,17 @@ class layout_finder {
         if (layout_.separator)
             return samples.front();
         const auto score = [this](const csv_sample& each) {
-            return count_agreeing_rows(each, is_header_known());
+            return count_agreeing_rows(each, options_.header_line.has_value());
         };
         const auto best = std::ranges::max_element(samples, {}, score);
-        if (score(*best) == 0)
+        if (score(*best) == 0 || options_.columns.size() == 1)
             return sample_with(std::nullopt);
-        const auto rival = std::ranges::find(best + 1, samples.end(), score(*best), score);
+        const auto is_undivided = [](const sample_row& row) { return row.cells.size() == 1; };
+        const auto rival = std::ranges::find_if(samples, [&](const csv_sample& each) {
+            const bool is_close =
+                2 * score(each) > score(*best) && std::ranges::none_of(each.rows, is_undivided);
+            return &each != &*best && (is_close || score(each) == score(*best));
+        });
         if (rival != samples.end()) {
             const auto name = [](const csv_sample& of) {
                 return quoted_name(std::string(1, of.separator.value_or(' ')));
@@ -165,6 +172,12 @@ class layout_finder {
         if (options_.columns.empty()) {
             name_columns(header);
             check_unnamed_columns(sample, index);
+            if (!options_.header_line && has_number(header)) {
+                layout_.warnings.push_back(
+                    fmt::format("line {} is taken as the header, although it has a number; if it "
+                                "is a task, give --no-header, and if it is a title, --header-line",
+                                header.line));
+            }
         } else if (!options_.header_line) {
             layout_.warnings.push_back(fmt::format("--columns replaces the header in line {}; if "
                                                    "that line is a task, give --no-header",
@@ -178,6 +191,9 @@ class layout_finder {
             const std::string_view name = trimmed(cell);
             layout_.columns.emplace_back(name);
             const auto [first, is_new] = numbers.emplace(name, layout_.columns.size());
+            if (name.find('\0') != std::string_view::npos)
+                fail(fmt::format("line {}: the header contains a NUL byte", header.line),
+                     "if the input is UTF-16, give --encoding utf-16");
             if (!is_utf8(name))
                 fail(fmt::format("line {}: the header is not UTF-8", header.line),
                      std::string(encoding_remedy));
@@ -223,15 +239,16 @@ class layout_finder {
     std::string_view text_;
     bool is_whole_;
     bool can_grow_;
+    bool is_hurried_;
     const csv_options& options_;
     csv_layout layout_;
 };
 
 } // namespace
 
-std::optional<csv_layout> find_layout(std::string_view text, bool is_last,
+std::optional<csv_layout> find_layout(std::string_view text, more_input more,
                                       const csv_options& options) {
-    return layout_finder(text, is_last, options).find();
+    return layout_finder(text, more, options).find();
 }
 
 } // namespace taskwire::tools

@@ -32,7 +32,7 @@ struct csv_layout {
 
 /// Finds the layout from the start of a file in UTF-8. Returns nothing if it needs more text. The
 /// result does not depend on how much more than that it gets.
-std::optional<csv_layout> find_layout(std::string_view text, bool is_last,
+std::optional<csv_layout> find_layout(std::string_view text, more_input more,
                                       const csv_options& options);
 
 /// The remedy for text that is not UTF-8.

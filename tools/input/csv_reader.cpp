@@ -10,13 +10,14 @@
 
 namespace taskwire::tools {
 
-void csv_reader::read(std::string_view chunk, bool is_last, record_batch& out) {
+void csv_reader::read(std::string_view chunk, more_input more, record_batch& out) {
+    const bool is_last = more == more_input::none;
     bodies_.clear();
     buffer_.erase(0, taken_);
     dropped_ += std::exchange(taken_, 0);
     buffer_ += chunk;
     if (!scanner_)
-        if (auto layout = find_layout(buffer_, is_last, options_))
+        if (auto layout = find_layout(buffer_, more, options_))
             start(*std::move(layout), out);
     if (!scanner_)
         return;

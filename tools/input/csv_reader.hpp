@@ -22,7 +22,7 @@ class csv_reader {
         : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows) {}
 
     /// Adds the rows that `chunk` completes to `out`. Do not call it again after a fault.
-    void read(std::string_view chunk, bool is_last, record_batch& out);
+    void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
     void start(csv_layout layout, record_batch& out);

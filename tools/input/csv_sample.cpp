@@ -118,8 +118,7 @@ std::size_t find_header(const csv_sample& sample) {
         return has_title ? 1 : 0;
     }
     const std::size_t index = find_first_full_row(sample);
-    if (index == 0 || index + 1 == rows.size() ||
-        std::ranges::any_of(rows[index].cells, is_numeric))
+    if (index == 0 || index + 1 == rows.size() || has_number(rows[index]))
         return 0;
     const sample_row& header = rows[index];
     const bool are_single_values = std::ranges::all_of(std::span(rows).first(index), has_one_value);
@@ -129,6 +128,10 @@ std::size_t find_header(const csv_sample& sample) {
     const bool has_evidence = !looks_like_header(rows[index + 1]) ||
                               (are_single_values && has_several_words(rows.front()));
     return has_evidence && looks_like_header(header) ? index : 0;
+}
+
+bool has_number(const sample_row& row) {
+    return std::ranges::any_of(row.cells, is_numeric);
 }
 
 bool looks_like_header(const sample_row& row) {

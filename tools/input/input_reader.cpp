@@ -48,10 +48,11 @@ std::string_view suggest_format(std::string_view first, std::string_view second)
 input_reader::input_reader(const input_options& options)
     : options_(options), plain_(options.records), csv_(options.csv, options.records.keep_empty) {}
 
-const record_batch& input_reader::read(std::string_view chunk, bool is_last) {
+const record_batch& input_reader::read(std::string_view chunk, more_input more) {
+    const bool is_last = more == more_input::none;
     batch_.clear();
     if (options_.is_structured()) {
-        read_structured(chunk, is_last);
+        read_structured(chunk, more);
         return batch_;
     }
     read_plain(chunk, is_last);
@@ -97,16 +98,17 @@ void input_reader::warn_about_lines(bool is_last) {
         suggest({});
 }
 
-void input_reader::read_structured(std::string_view chunk, bool is_last) {
+void input_reader::read_structured(std::string_view chunk, more_input more) {
+    const bool is_last = more == more_input::none;
     if (!decoder_) {
         chunk = start_ += chunk;
         if (start_.size() < encoding_probe_size && !is_last)
             return;
-        decoder_.emplace(detect_encoding(start_, options_.encoding));
+        decoder_.emplace(detect_encoding(chunk.substr(0, encoding_probe_size), options_.encoding));
     }
     const std::string_view text = decoder_->decode(chunk, is_last);
     if (options_.format == input_format::csv)
-        csv_.read(text, is_last, batch_);
+        csv_.read(text, more, batch_);
     else
         json_.read(text, is_last, batch_);
     for (record& each : batch_.records)

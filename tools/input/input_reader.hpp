@@ -38,12 +38,12 @@ class input_reader {
     explicit input_reader(const input_options& options);
 
     /// The result is valid until the next call. Do not call it again after a fault.
-    const record_batch& read(std::string_view chunk, bool is_last);
+    const record_batch& read(std::string_view chunk, more_input more);
 
   private:
     void read_plain(std::string_view chunk, bool is_last);
     void warn_about_lines(bool is_last);
-    void read_structured(std::string_view chunk, bool is_last);
+    void read_structured(std::string_view chunk, more_input more);
 
     input_options options_;
     record_splitter plain_;

@@ -89,12 +89,13 @@ void json_record_reader::take_between_records(char next, record_batch& out) {
 /// Objects and arrays end with a bracket. These rules end all other values, and broken records.
 bool json_record_reader::ends_before(char next) const {
     const bool is_line_end = next == '\n' || next == '\r';
-    if (array_line_ != 0)
-        return depth_ == 0 && !is_in_string_ && (is_line_end || is_one_of(next, ",]"));
-    if (depth_ == 0 || is_in_string_)
-        return is_line_end;
+    if (is_in_string_)
+        return is_line_end && line_ == first_line_;
+    if (depth_ == 0)
+        return is_line_end || (array_line_ != 0 && is_one_of(next, ",]"));
     // A line of JSON Lines was cut short, and the next one starts.
-    return next == '{' && is_one_of(previous_, "\r\n") && !is_one_of(compact_.back(), "[,:");
+    return array_line_ == 0 && next == '{' && is_one_of(previous_, "\r\n") &&
+           !is_one_of(compact_.back(), "[,:");
 }
 
 void json_record_reader::take(char next, record_batch& out) {
@@ -102,7 +103,8 @@ void json_record_reader::take(char next, record_batch& out) {
     if (is_in_string_ || !is_json_space(next))
         compact_ += next;
     if (is_in_string_) {
-        is_in_string_ = is_escaped_ || next != '"';
+        // No string goes on in the next line, so the record's brackets still show where it ends.
+        is_in_string_ = (is_escaped_ || next != '"') && next != '\n' && next != '\r';
         is_escaped_ = !is_escaped_ && next == '\\';
     } else if (next == '"') {
         is_in_string_ = true;
@@ -113,11 +115,12 @@ void json_record_reader::take(char next, record_batch& out) {
     }
 }
 
-void json_record_reader::end_record(record_batch& out) {
-    record& added = out.records.emplace_back(record{.at = dropped_ + lines_.size(),
-                                                    .number = ++number_,
-                                                    .line = first_line_,
-                                                    .fault = check_json(source_)});
+void json_record_reader::end_record(record_batch& out, bool is_cut_short) {
+    record& added = out.records.emplace_back(
+        record{.at = dropped_ + lines_.size(),
+               .number = ++number_,
+               .line = first_line_,
+               .fault = is_cut_short ? "the input ends within this record" : check_json(source_)});
     // Read again, an array without further brackets would be split into its elements.
     const bool is_array = compact_.starts_with('[');
     lines_.append(is_array ? "[" : "")
@@ -137,11 +140,11 @@ void json_record_reader::end_record(record_batch& out) {
 }
 
 void json_record_reader::finish(record_batch& out) {
-    if (array_line_ != 0) { // its last element may be cut short, too, even if it is valid
+    if (!source_.empty())
+        end_record(out, array_line_ != 0); // a number may lack digits
+    if (array_line_ != 0) {
         out.fault = {fmt::format("line {}: the array that starts here is not closed", array_line_),
                      "check whether the input is complete"};
-    } else if (!source_.empty()) {
-        end_record(out);
     }
     if (may_wrap_array_) {
         out.warnings.emplace_back(

@@ -25,7 +25,7 @@ class json_record_reader {
     void take_between_records(char next, record_batch& out);
     bool ends_before(char next) const;
     void take(char next, record_batch& out);
-    void end_record(record_batch& out);
+    void end_record(record_batch& out, bool is_cut_short = false);
     void finish(record_batch& out);
 
     // the record that is being read

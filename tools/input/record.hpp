@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -7,6 +8,18 @@
 #include <vector>
 
 namespace taskwire::tools {
+
+/// What follows a chunk of input.
+enum class more_input {
+    expected,
+    abandoned, // it will not be read: a reader must hold back no complete record
+    none,
+};
+
+/// After a read that has returned so many bytes.
+constexpr more_input more_after(std::size_t size) {
+    return size == 0 ? more_input::none : more_input::expected;
+}
 
 /// One task of the input, or a piece of one that is too large.
 struct record {

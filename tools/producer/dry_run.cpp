@@ -69,8 +69,8 @@ class task_preview {
                 end_.fault = exit_code::no_input;
                 return;
             }
-            const record_batch& batch =
-                reader.read({chunk.data(), static_cast<std::size_t>(size)}, size == 0);
+            const std::string_view bytes(chunk.data(), static_cast<std::size_t>(size));
+            const record_batch& batch = reader.read(bytes, more_after(bytes.size()));
             for (const std::string& each : batch.warnings)
                 log_.warning(each);
             for (const record& each : batch.records)

@@ -13,7 +13,10 @@
 
 #include <fmt/format.h>
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 
@@ -150,6 +153,12 @@ void check_properties(const raw_options& raw, producer_options& out) {
     add_trace_context(properties.headers, variable("TRACEPARENT"), variable("TRACESTATE"));
 }
 
+bool is_data_file(const std::string& name) {
+    const auto ends_name = [&name](const char* ending) { return name.ends_with(ending); };
+    return std::ranges::any_of(std::array{".csv", ".tsv", ".json", ".jsonl"}, ends_name) &&
+           ::access(name.c_str(), F_OK) == 0;
+}
+
 void check_target(const command_line& line, const raw_options& raw, producer_options& out) {
     std::vector<std::string> operands = line.operands;
     if (!out.shared.bind.empty() && !out.shared.create)
@@ -181,6 +190,10 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
         out.input = input_kind::bodies;
         out.bodies = std::move(operands);
     }
+    if (out.reading.is_structured() && is_data_file(out.queue))
+        throw usage_error(
+            fmt::format("{0} reads stdin, but '{1}' stands in place of QUEUE: write QUEUE < {1}",
+                        option_of(out.reading.format), out.queue));
     if (out.reading.format != input_format::plain && out.input != input_kind::standard_input)
         throw usage_error(fmt::format("{} reads stdin, and takes no BODY or --file: write < FILE",
                                       option_of(out.reading.format)));
@@ -219,6 +232,9 @@ void check_waiting(const command_line& line, const producer_options& out) {
         if (out.waits && line.typed.contains(each))
             throw usage_error(
                 fmt::format("{} cannot be combined with --wait, which sets it", each));
+    if (out.waits && (!out.properties.cc.empty() || !out.properties.bcc.empty()))
+        throw usage_error(
+            "--wait cannot be combined with --cc or --bcc, because each copy would reply");
     if (out.waits && out.print == print_choice::id)
         throw usage_error("--wait prints results, not ids; --print json shows both");
 }

@@ -59,11 +59,17 @@ class producer {
         released, // all tasks are settled: the connection may end
     };
 
-    // producer.cpp: opening the publisher, and the input
+    // producer.cpp: the course of a run
     asio::awaitable<void> work();
     client_options make_client_options();
     asio::awaitable<void> open_publisher();
     asio::awaitable<void> change_channel();
+    asio::awaitable<void> await_end();
+    asio::awaitable<void> await_results();
+    bool awaits_confirms() const;
+    bool awaits_results() const;
+
+    // producer_input.cpp: reading and publishing
     asio::awaitable<void> publish_input();
     asio::awaitable<void> publish_bodies();
     asio::awaitable<void> publish_files();
@@ -72,10 +78,6 @@ class producer {
     asio::awaitable<void> reject_piece(const record& piece);
     asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
     asio::awaitable<void> await_room(std::size_t size);
-    asio::awaitable<void> await_end();
-    asio::awaitable<void> await_results();
-    bool awaits_confirms() const;
-    bool awaits_results() const;
     /// Body: a view, or a string, which is not copied if it is large.
     /// `overrides`: what the task's line of --jsonl sets, or null.
     template <class Body>

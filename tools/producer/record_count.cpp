@@ -29,8 +29,8 @@ std::optional<std::uint64_t> count_records(int descriptor, const input_options& 
         const ssize_t got = ::pread(descriptor, chunk.data(), chunk.size(), at);
         if (got < 0)
             return std::nullopt;
-        const record_batch& batch =
-            reader.read({chunk.data(), static_cast<std::size_t>(got)}, got == 0);
+        const std::string_view bytes(chunk.data(), static_cast<std::size_t>(got));
+        const record_batch& batch = reader.read(bytes, more_after(bytes.size()));
         if (!batch.records.empty())
             count = batch.records.back().number;
         if (got == 0 || batch.fault)

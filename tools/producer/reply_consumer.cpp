@@ -83,13 +83,14 @@ asio::awaitable<void> reply_consumer::consume() {
 }
 
 asio::awaitable<std::optional<queue_counts>> reply_consumer::count_tasks() {
+    std::optional<queue_counts> counts;
     try {
         if (!options_.exchange)
-            co_return co_await read_counts(client_, options_.queue);
+            counts = co_await read_counts(client_, options_.queue);
     } catch (const error& fault) {
         log_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
     }
-    co_return std::nullopt;
+    co_return counts;
 }
 
 asio::awaitable<void> reply_consumer::close() {

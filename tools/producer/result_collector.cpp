@@ -59,7 +59,10 @@ result_collector::result_collector(const strand& executor, const producer_option
       timeout_(executor),
       stopped_(executor),
       rate_(clock::now()) {
-    out_.on_taken([this] { print(); });
+    out_.on_taken([this] {
+        last_read_at_ = clock::now();
+        print();
+    });
     out_.on_failure([this](std::error_code why) {
         ledger_.abandon();
         give_up(why == std::errc::broken_pipe ? "the reader of stdout has gone away"
@@ -126,13 +129,12 @@ void result_collector::print() {
         const std::optional<result_ledger::result> next = ledger_.next_result();
         if (!next)
             break;
+        const reply_status status = parse_reply_headers(table_view::of_validated(next->headers));
         if (options_.print == print_choice::json)
-            out_.write(result_line(next->task,
-                                   parse_reply_headers(table_view::of_validated(next->headers)),
-                                   next->output));
+            out_.write(result_line(next->task, status, next->output));
         else
             out_.write(next->output);
-        unread_.push_back({next->task.number, out_.queued()});
+        unread_.push_back({next->task.number, out_.queued(), status.error.has_value()});
         settle_printed();
     }
     if (ledger_.is_settled())
@@ -141,7 +143,8 @@ void result_collector::print() {
 
 void result_collector::settle_printed() {
     for (; !unread_.empty() && unread_.front().end <= out_.written(); unread_.pop_front())
-        ledger_.on_printed(unread_.front().number);
+        if (ledger_.on_printed(unread_.front().number))
+            ++(unread_.front().has_failed ? printed_.failed : printed_.done);
 }
 
 void result_collector::give_up(const std::string& problem, const std::string& remedy) {
@@ -157,6 +160,7 @@ void result_collector::stop_waiting() {
     stopped_.now();
     ledger_.stop_waiting();
     print();
+    report_.on_change();
 }
 
 /// Says once that no worker is there, and once that tasks are taken without a reply.
@@ -183,9 +187,9 @@ asio::awaitable<void> result_collector::watch_silence() {
             co_return;
         }
         if (tasks->consumers == 0 && !std::exchange(has_missed_workers, true))
-            log_.warning(fmt::format(
-                "no worker is taking tasks from '{}'; start one with taskwire worker --reply",
-                options_.queue));
+            log_.warning(fmt::format("no worker is taking tasks from '{}'; start one with taskwire "
+                                     "worker --reply, or resume the queue if it is paused",
+                                     options_.queue));
         silent_since_ = clock::now();
     }
 }
@@ -202,20 +206,20 @@ result_counts result_collector::finish() {
     out_.finish(std::chrono::milliseconds::zero());
     settle_printed();
     ledger_.abandon();
-    counts_.missing = ledger_.missing_count();
+    printed_.missing = ledger_.missing_count();
     if (const std::optional<tracked_task>& first = ledger_.first_missing()) {
         const std::string label = label_of(*first, options_.input);
         log_.error(
-            counts_.missing == 1
+            printed_.missing == 1
                 ? fmt::format("the result of {} is missing", label)
-                : fmt::format("{} results are missing, starting with {}", counts_.missing, label),
+                : fmt::format("{} results are missing, starting with {}", printed_.missing, label),
             options_.rejects.empty()
                 ? "tasks that are still in the queue will run anyway"
                 : fmt::format(
                       "{} has these tasks; those that are still in the queue will run anyway",
                       options_.rejects));
     }
-    return counts_;
+    return printed_;
 }
 
 std::string result_collector::render_progress(std::optional<std::uint64_t> total,

@@ -26,7 +26,7 @@ class result_collector {
   public:
     struct handlers {
         result_ledger::sink on_settled;
-        /// is_settled() may have become true.
+        /// is_settled() or is_waiting() may have changed.
         std::function<void()> on_change;
         /// It waits for no more replies, and has said why: further tasks must not be published.
         std::function<void()> on_given_up;
@@ -46,6 +46,8 @@ class result_collector {
     bool is_waiting() const { return is_waiting_; }
     /// True if each task's result is printed or missing.
     bool is_settled() const { return ledger_.is_settled(); }
+    /// When the reader of stdout has last taken some output.
+    std::chrono::steady_clock::time_point last_read_at() const { return last_read_at_; }
     /// Results that are not printed yet count as missing.
     void abandon() { ledger_.abandon(); }
     /// Lets the event loop end.
@@ -61,6 +63,7 @@ class result_collector {
     struct unread_result {
         std::uint64_t number = 0;
         std::uint64_t end = 0; // in stdout
+        bool has_failed = false;
     };
 
     void on_reply(const delivery& reply);
@@ -82,7 +85,9 @@ class result_collector {
     wake_up stopped_;
     clock::time_point silent_since_; // the last reply, or when there was none to wait for
     rate_meter rate_;
-    result_counts counts_;
+    clock::time_point last_read_at_;
+    result_counts counts_; // of replies
+    result_counts printed_;
     std::uint64_t added_count_ = 0;
     std::uint64_t confirmed_count_ = 0;
     std::uint64_t shown_count_ = 0; // of results, when progress was shown last

@@ -69,11 +69,13 @@ std::optional<result_ledger::result> result_ledger::next_result() {
     return result{task(number), std::move(parts[0]), std::move(parts[1])};
 }
 
-void result_ledger::on_printed(std::uint64_t number) {
-    if (entry* const found = find(number, stage::arrived)) {
-        found->state = stage::printed;
-        settle();
-    }
+bool result_ledger::on_printed(std::uint64_t number) {
+    entry* const found = find(number, stage::arrived);
+    if (found == nullptr)
+        return false;
+    found->state = stage::printed;
+    settle();
+    return true;
 }
 
 void result_ledger::stop_waiting() {

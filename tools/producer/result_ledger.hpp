@@ -38,7 +38,8 @@ class result_ledger {
 
     /// on_printed() must follow, once the reader has it.
     std::optional<result> next_result();
-    void on_printed(std::uint64_t number);
+    /// Returns false if the result has been abandoned meanwhile.
+    bool on_printed(std::uint64_t number);
 
     /// Awaits no more replies. The results that have arrived can still be printed.
     void stop_waiting();

@@ -56,8 +56,11 @@ int run(const invocation& call) {
     }
     const bool is_terminal =
         options.input == input_kind::standard_input && ::isatty(STDIN_FILENO) == 1;
+    if (is_terminal && options.reading.is_structured())
+        throw usage_error("no tasks to publish: redirect a file to stdin with < FILE");
     if (is_terminal && !options.may_only_create)
-        throw usage_error("no tasks to publish: give a BODY, or pipe tasks to stdin");
+        throw usage_error(fmt::format("no tasks to publish: give a BODY{}, or pipe tasks to stdin",
+                                      options.is_dry_run ? " after QUEUE" : ""));
     if (is_terminal) {
         options.input = input_kind::bodies; // there are none
         options.rejects.clear();            // a run without tasks would empty that file

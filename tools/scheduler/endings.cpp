@@ -80,17 +80,21 @@ void scheduler::on_completed(task& which, const outbox::result& result) {
         return on_result_refused(which, attempt, result.until);
     if (!result.is_confirmed) {
         if (!which.abandoned_as) {
-            emit(which,
-                 {.kind = attempt.awaits_copy ? event_kind::not_kept : event_kind::result_not_sent,
-                  .error = attempt.result.error,
-                  .exit_status = exit_status});
+            emit(which, {.kind = attempt.sends_results ? event_kind::result_not_sent
+                                                       : event_kind::not_kept,
+                         .error = attempt.result.error,
+                         .exit_status = exit_status});
         }
         return finish(which, {which.abandoned_as.value_or(task_outcome::handed_back)}, exit_status);
     }
-    if (result.is_redirected)
-        attempt.end = {task_outcome::failed, attempt.end.wall_time};
-    if (std::exchange(attempt.awaits_copy, false))
-        on_copied(which, attempt);
+    if (!std::exchange(attempt.sends_results, true)) {
+        if (result.is_redirected)
+            attempt.end = {task_outcome::failed, attempt.end.wall_time};
+        if (attempt.has_copy)
+            on_copied(which, attempt);
+        if (which.started_at)
+            count_for_breaker(which.queue(), attempt.end);
+    }
     publish_results(which, attempt, result.until);
 }
 
@@ -177,8 +181,6 @@ void scheduler::finish(task& which, task_end end, std::optional<int> exit_status
     outbox_.remove(which.number);
     if (which.claim)
         end_lease(which, leases::aim::end); // it does not hold the task yet
-    if (which.started_at)
-        count_for_breaker(which.queue(), end);
     const task_name name = which.name();
     if (end.outcome == task_outcome::handed_back && which.is_held_by_broker()) {
         hand_back(which, which.ran_for(now_));

@@ -57,7 +57,8 @@ struct completing {
     std::size_t slot = 0;
     task_end end = {};
     run_result result = {};
-    bool awaits_copy = false;
+    bool has_copy = false;
+    bool sends_results = false;    // the copy is confirmed, or there is none
     std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
     bool has_replied = false;
 };

@@ -128,4 +128,9 @@ planned_queue plan_reply_queue(const std::string& queue, const std::string& id) 
     return {(fits ? queue : "taskwire") + suffix, std::move(arguments)};
 }
 
+bool is_reply_queue(std::string_view name) {
+    constexpr std::size_t uuid_size = 36;
+    return name.size() > uuid_size && name.substr(0, name.size() - uuid_size).ends_with(".reply.");
+}
+
 } // namespace taskwire::tools

@@ -90,5 +90,6 @@ bool is_lease_of(const std::string& queue, std::string_view name);
 /// broker deletes it after a day without a consumer. It is a classic queue, because each new name
 /// of a quorum queue takes memory until the broker restarts.
 planned_queue plan_reply_queue(const std::string& queue, const std::string& id);
+bool is_reply_queue(std::string_view name);
 
 } // namespace taskwire::tools

@@ -151,6 +151,8 @@ void command_run::on_child_end(const child_result& result) {
             "that output, or each such task takes longer");
     }
     scheduling::run_result how = to_run_result(result, context_.options.stop_codes);
+    if (captured_ && result.output_abandoned && !has_stdout_ended_)
+        captured_->on_left_open();
     if (captured_)
         how = captured_->finish(std::move(how));
     child_ = {}; // it owns the result
@@ -173,6 +175,7 @@ void command_run::open_output(child_spec& spec, const run_label& label) {
         else if (!captured_->take(bytes))
             child_.terminate();
     };
+    spec.on_stdout_end = [this] { has_stdout_ended_ = true; };
     spec.may_read = std::bind_front(&task_output::may_take, output_.get());
     spec.notice = [this, label](child_notice notice) {
         context_.on_event(

@@ -59,6 +59,7 @@ class command_run : public std::enable_shared_from_this<command_run> {
     std::optional<output_capture> captured_; // its stdout
     child child_;
     bool is_terminated_ = false;
+    bool has_stdout_ended_ = false;
 };
 
 } // namespace taskwire::tools::worker

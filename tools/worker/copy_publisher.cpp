@@ -233,7 +233,7 @@ asio::awaitable<void> copy_publisher::check_permission() {
         if (outcome.code() == reply_code::access_refused)
             say_.warning(
                 fmt::format("{}: the worker will exit when a task fails, because it cannot move "
-                            "the task to another queue",
+                            "the task to another queue, or has a result for --reply or --then",
                             advise(outcome.code(), outcome.text(), context(queues_.work)).problem));
     } catch (const error& fault) {
         say_.detail(fmt::format("cannot check the permission to publish: {}", fault.what()));

@@ -74,6 +74,11 @@ scheduling::run_result output_capture::finish(scheduling::run_result result) {
         return unfit(std::move(result), fmt::format("stdout is larger than --max-output ({})",
                                                     format_size(options_->output_size_max)));
     }
+    if (is_left_open_ && is_success(result)) {
+        return unfit(std::move(result),
+                     "a background process kept stdout open after the command had exited; wait for "
+                     "that process, or redirect its output");
+    }
     const auto output = std::make_shared<scheduling::run_output>();
     output->bytes = std::move(bytes_);
     if (is_success(result) && !options_->next_queue.empty())

@@ -24,6 +24,9 @@ class output_capture {
     /// Returns false once, when the output exceeds --max-output. The run should then be ended.
     bool take(std::string_view bytes);
 
+    /// A background process still has stdout open, so more output could follow.
+    void on_left_open() { is_left_open_ = true; }
+
     /// Adds the output to the run's result, or makes that a failure if the output is unfit.
     scheduling::run_result finish(scheduling::run_result result);
 
@@ -31,6 +34,7 @@ class output_capture {
     const worker_options* options_;
     std::string bytes_;
     bool is_too_large_ = false;
+    bool is_left_open_ = false;
 };
 
 } // namespace taskwire::tools::worker

@@ -35,12 +35,28 @@ void check_fields(const worker_options& options) {
     if (options.stays_open)
         throw usage_error(
             "--fields cannot be combined with --stay-open, whose child reads each body itself");
+    for (const std::string& each : options.command)
+        if (each.starts_with("{.") && each.find('}') == std::string::npos)
+            throw usage_error(fmt::format(
+                "'{}' lacks its closing brace; put a name with spaces in quotes", each));
     const std::vector<std::string> names = find_field_placeholders(shell_line_in(options.command));
     if (!names.empty()) {
-        throw usage_error(fmt::format(
-            R"({{.{}}} cannot be part of a shell line, because a field could inject code; write "${}" instead)",
-            names.front(), field_variable(names.front())));
+        throw usage_error(
+            fmt::format(R"({{.{}}} cannot be part of a shell line, because a field could inject )"
+                        R"(code; write "${}" instead)",
+                        names.front(), field_variable(names.front())));
     }
+}
+
+/// It is only a warning, because such arguments may be meant literally.
+void warn_of_unread_fields(worker_options& options) {
+    const auto names_field = [](const std::string& argument) {
+        return !find_field_placeholders(argument).empty() ||
+               !find_required_variables(argument).empty();
+    };
+    if (std::ranges::any_of(options.command, names_field))
+        options.shared.warnings.emplace_back(
+            "the command seems to use fields of the body, which need --fields before COMMAND");
 }
 
 } // namespace
@@ -70,7 +86,9 @@ option_group result_options(worker_options& out) {
           "Fail a task that prints more for --reply or --then"}}};
 }
 
-void check_result_options(const command_line& line, const worker_options& options) {
+void check_result_options(const command_line& line, worker_options& options) {
+    if (!options.reads_fields && !options.stays_open)
+        warn_of_unread_fields(options);
     const bool chains = !options.next_queue.empty();
     if (!chains && line.typed.contains("--then-format"))
         throw usage_error("--then-format needs --then");

@@ -44,14 +44,16 @@ asio::awaitable<publish_result> result_publisher::publish(scheduling::outgoing m
     const bool is_reply = message.to == scheduling::destination::reply_queue;
     const std::string queue =
         is_reply ? std::string(task->properties().reply_to.value_or("")) : options_.next_queue;
+    publish_result result = publish_result::failed;
     try {
         if (is_reply)
-            co_return co_await send_reply(*message.result, *task, id);
-        co_return co_await send_next_task(message, *task, id);
+            result = co_await send_reply(*message.result, *task, id);
+        else
+            result = co_await send_next_task(message, *task, id);
     } catch (const error& fault) {
         warn(queue, advise(fault, make_advice_context(log_.tool(), by_.broker(), queue)).problem);
     }
-    co_return publish_result::failed;
+    co_return result;
 }
 
 asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::run_result& result,
@@ -85,9 +87,10 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
         co_return publish_result::refused;
     }
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
-    if (was_returned || outcome.what() == publish_outcome::kind::nacked)
-        co_return co_await check_reply_queue(queue, was_returned);
-    co_return judge(queue, outcome);
+    if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
+        co_return judge(queue, outcome);
+    const publish_result found = co_await check_reply_queue(queue, was_returned);
+    co_return found;
 }
 
 /// The broker also returns or nacks a message while the node of its queue is down. Only if the

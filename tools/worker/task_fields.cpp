@@ -47,6 +47,15 @@ std::optional<std::string> find_path(const json_object& object, std::string_view
     return std::nullopt;
 }
 
+std::string describe_missing(const json_object& object, std::string_view name) {
+    const auto similar = std::ranges::find_if(object.members, [name](const json_member& each) {
+        return each.name != name && field_variable(each.name) == field_variable(name);
+    });
+    return fmt::format(
+        "field '{}' is missing or null{}", name,
+        similar == object.members.end() ? "" : fmt::format("; did you mean '{}'?", similar->name));
+}
+
 /// Why no process can get this text; "" if one can.
 std::string check_value(std::string_view name, std::string_view text) {
     const char* const problem = text.find('\0') != std::string_view::npos ? "contains NUL"
@@ -55,24 +64,6 @@ std::string check_value(std::string_view name, std::string_view text) {
     return problem == nullptr ? ""
                               : fmt::format("field '{}' {}, so the command must read it from stdin",
                                             name.substr(0, shown_field_name_size), problem);
-}
-
-/// The variables in `$TASK_FIELD_A` and `${TASK_FIELD_A}`, but not in `${TASK_FIELD_A:-default}`.
-std::vector<std::string_view> find_required_variables(std::string_view text) {
-    constexpr std::string_view letters =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
-    std::vector<std::string_view> result;
-    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
-         at = text.find(field_prefix, at + 1)) {
-        const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
-        const std::string_view after =
-            text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
-        const bool has_default = after.find_first_of("-=+") == 0;
-        if (text.substr(0, at).ends_with('$') ||
-            (text.substr(0, at).ends_with("${") && !has_default))
-            result.push_back(text.substr(at, end - at));
-    }
-    return result;
 }
 
 struct field_value {
@@ -105,6 +96,8 @@ std::string read_variables(const json_object& object, const std::vector<std::str
     for (const std::string& argument : command) {
         for (const std::string_view name : find_required_variables(argument)) {
             const auto found = values.find(name);
+            if (found == values.end() && variable_name("", name) != name)
+                return fmt::format("${} is not set, because variables are in upper case", name);
             if (found == values.end())
                 return fmt::format("the field for ${} is missing or null", name);
             if (!found->second.fault.empty())
@@ -140,7 +133,7 @@ std::string read_fields(std::string_view body, const std::vector<std::string>& c
     for (const std::string& name : names) {
         std::optional<std::string> text = find_path(object, name);
         if (!text)
-            return fmt::format("field '{}' is missing or null", name);
+            return describe_missing(object, name);
         if (std::string fault = check_value(name, *text); !fault.empty())
             return fault;
         out.placeholders.emplace_back(fmt::format("{{.{}}}", name), *std::move(text));
@@ -159,10 +152,28 @@ std::vector<std::string> find_field_placeholders(std::string_view text) {
     for (std::size_t at = text.find("{."); at != std::string_view::npos;
          at = text.find("{.", at + 1)) {
         const std::size_t end = text.find_first_of("{}", at + 2);
-        if (end != std::string_view::npos && text[end] == '}' && end > at + 2)
+        const bool is_go_template = text.substr(0, at).ends_with('{');
+        if (end != std::string_view::npos && text[end] == '}' && end > at + 2 && !is_go_template)
             names.emplace_back(text.substr(at + 2, end - at - 2));
     }
     return names;
+}
+
+std::vector<std::string_view> find_required_variables(std::string_view text) {
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+    std::vector<std::string_view> result;
+    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
+         at = text.find(field_prefix, at + 1)) {
+        const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
+        const std::string_view after =
+            text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
+        const bool has_default = after.find_first_of("-=+") == 0;
+        if (text.substr(0, at).ends_with('$') ||
+            (text.substr(0, at).ends_with("${") && !has_default))
+            result.push_back(text.substr(at, end - at));
+    }
+    return result;
 }
 
 std::string field_variable(std::string_view name) {

@@ -30,6 +30,9 @@ void set_field_variables(const task_fields& fields, std::vector<std::string>& en
 /// The names in all `{.name}` of a text.
 std::vector<std::string> find_field_placeholders(std::string_view text);
 
+/// The variables in `$TASK_FIELD_A` and `${TASK_FIELD_A}`, but not in `${TASK_FIELD_A:-default}`.
+std::vector<std::string_view> find_required_variables(std::string_view text);
+
 /// `first name` gives TASK_FIELD_FIRST_NAME.
 std::string field_variable(std::string_view name);
 

@@ -158,7 +158,8 @@ void conduct::see(const action::settle& what) {
 
 void conduct::see(const action::publish& request) {
     const tools::scheduling::outgoing& what = request.message;
-    const delivered& known = hand_.at(request.task);
+    delivered& known = hand_.at(request.task);
+    known.has_copy = known.has_copy && !what.result; // without its reply it must run again
     const message& task = known.what;
     if (what.failure && !known.is_counted)
         used_at_ = time_.now();
@@ -189,6 +190,11 @@ void conduct::see(const tools::scheduling::task_event& event) {
     const bool is_crash = event.error.starts_with("crash");
     if (event.kind == kind::dropped && is_crash)
         used_at_ = time_.now();
+    if (event.kind == kind::over && !is_finished(event.end.outcome) && !event.task_id.empty()) {
+        const auto task = static_cast<std::uint32_t>(std::stoul(event.task_id));
+        if (book_.plan(task).wants_reply || book_.plan(task).chained_count > 0)
+            done_.erase(task); // its results are not confirmed, so it has to run again
+    }
     const bool is_retried = event.kind == kind::retried;
     const bool counts =
         options_.counts_every_failure

@@ -10,7 +10,7 @@
 #include <task_format/delay.hpp>
 
 #include <simulation/tasks/plans.hpp>
-#include <simulation/tasks/worker.hpp>
+#include <simulation/tasks/worker_choices.hpp>
 
 namespace taskwire::simulation {
 
@@ -48,11 +48,11 @@ class task_world {
         scheduling.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
         if (roll.chance(10))
             scheduling.retries.at_end = tools::scheduling::failure_action::drop;
-        draw_scheduling();
+        draw_scheduling(options_, roll);
         if (!has_thief_ && roll.chance(15))
-            leave_out_command();
+            leave_out_command(options_);
         else if (seed % 5 == 2)
-            stay_open();
+            stay_open(options_, roll);
         options_.counts_deliveries = roll.chance(50);
         options_.is_broker_patient = roll.chance(20);
         options_.stumble_percent = roll.chance(80) ? 0 : 20;
@@ -124,26 +124,6 @@ class task_world {
     /// With a thief only a worker has its task.
     bool may_end() const { return !has_thief_ && fault_count_ > 0; }
 
-    /// Several queues, a rate, batches.
-    void draw_scheduling() {
-        auto& roll = all_.roll;
-        auto& scheduling = options_.scheduling;
-        scheduling.weights.resize(roll.chance(65) ? 1 : roll.between(2, 3));
-        for (auto& each : scheduling.weights)
-            each = static_cast<std::uint32_t>(roll.between(1, 4));
-        scheduling.is_strict = roll.chance(50);
-        if (roll.chance(25))
-            scheduling.rate = {roll.between(duration{10ms}, duration{5s}),
-                               static_cast<std::int64_t>(roll.between(1, 3))};
-        if (roll.chance(30)) {
-            scheduling.batch_size = roll.between(2, roll.chance(70) ? 5 : 20);
-            scheduling.batch_wait = milliseconds{roll.between(0, 3'000)};
-        }
-        scheduling.prefetch = scheduling.slot_count * scheduling.batch_size;
-        if (roll.chance(97)) // the real intervals make a seed ten times as expensive
-            scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
-    }
-
     std::vector<tools::scheduling::queue_traits> draw_traits() {
         std::vector<tools::scheduling::queue_traits> result(options_.scheduling.queue_count());
         const bool has_traits = all_.roll.chance(25);
@@ -185,58 +165,6 @@ class task_world {
                          if (each)
                              each->announce_pause(queue, is_paused);
                  });
-    }
-
-    /// As make_scheduler_options does.
-    void leave_out_command() {
-        auto& scheduling = options_.scheduling;
-        options_.has_command = scheduling.isolates_suspects = false;
-        scheduling.long_runs = tools::scheduling::long_run_policy::ignore;
-        scheduling.consumer_count = scheduling.batch_size = 1;
-        if (scheduling.rate.interval.count() > 0)
-            scheduling.slot_count = 1;
-        scheduling.prefetch = scheduling.slot_count;
-    }
-
-    /// Likewise for --stay-open, with or without --prefetch.
-    void stay_open() {
-        auto& scheduling = options_.scheduling;
-        options_.stays_open = true;
-        scheduling.batch_size = 1;
-        const bool prefetches = scheduling.rate.interval.count() == 0 && all_.roll.chance(60);
-        scheduling.prefetch = scheduling.slot_count * (prefetches ? all_.roll.between(2, 8) : 1);
-    }
-
-    /// The ends that its options ask for.
-    void draw_ends(tasks::worker_options& own) {
-        auto& roll = all_.roll;
-        const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
-        if (roll.chance(15))
-            own.scheduling.task_count_max = roll.between(1, 4);
-        own.lifecycle.ends_when_empty = own.scheduling.awaits_retries = roll.chance(10);
-        if (roll.chance(10))
-            own.lifecycle.idle_time_max = up_to(20'000);
-        if (roll.chance(10))
-            own.lifecycle.time_max = up_to(100'000);
-        if (roll.chance(30))
-            own.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
-        own.scheduling.has_drain_timeout = own.lifecycle.drain_time_max.has_value();
-        // No lease keeps a body: one that is unread for too long loses its run, which is no peace.
-        own.reader_may_stall =
-            !is_peace() || own.has_command || own.lifecycle.drain_time_max.value_or(0s) < 10s;
-    }
-
-    /// What it lacks, or may not do.
-    void draw_wants(tasks::worker_options& own) {
-        auto& roll = all_.roll;
-        own.has_command_file = !own.has_command || roll.chance(97);
-        own.has_retry_queues = roll.chance(95);
-        own.may_publish = roll.chance(95);
-        own.reconnects = roll.chance(90);
-        if (own.has_command && (!own.may_publish || roll.chance(10)))
-            own.scheduling.long_runs = tools::scheduling::long_run_policy::warn;
-        if (roll.chance(5))
-            own.scheduling.retries.at_end = tools::scheduling::failure_action::stop;
     }
 
     duration draw_clock_error() {
@@ -282,9 +210,9 @@ class task_world {
         own.is_of_format_1 = !has_wrong_clocks_ && roll.chance(30);
         own.scheduling.kills_on_loss = !has_thief_ && roll.chance(15);
         if (may_end())
-            draw_ends(own);
+            draw_ends(own, roll, is_peace());
         if (may_end() && !is_peace())
-            draw_wants(own);
+            draw_wants(own, roll);
         if (all_.log.printing())
             all_.tell(own.name, describe(own));
         workers_[number] =

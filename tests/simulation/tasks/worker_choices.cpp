@@ -1,0 +1,75 @@
+#include <simulation/tasks/worker_choices.hpp>
+
+#include <chrono>
+#include <cstdint>
+
+namespace taskwire::simulation::tasks {
+
+using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+
+void draw_scheduling(worker_options& own, dice& roll) {
+    auto& scheduling = own.scheduling;
+    scheduling.weights.resize(roll.chance(65) ? 1 : roll.between(2, 3));
+    for (auto& each : scheduling.weights)
+        each = static_cast<std::uint32_t>(roll.between(1, 4));
+    scheduling.is_strict = roll.chance(50);
+    if (roll.chance(25))
+        scheduling.rate = {roll.between(duration{10ms}, duration{5s}),
+                           static_cast<std::int64_t>(roll.between(1, 3))};
+    if (roll.chance(30)) {
+        scheduling.batch_size = roll.between(2, roll.chance(70) ? 5 : 20);
+        scheduling.batch_wait = milliseconds{roll.between(0, 3'000)};
+    }
+    scheduling.prefetch = scheduling.slot_count * scheduling.batch_size;
+    if (roll.chance(97)) // the real intervals make a seed ten times as expensive
+        scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
+}
+
+void leave_out_command(worker_options& own) {
+    auto& scheduling = own.scheduling;
+    own.has_command = scheduling.isolates_suspects = false;
+    scheduling.long_runs = tools::scheduling::long_run_policy::ignore;
+    scheduling.consumer_count = scheduling.batch_size = 1;
+    if (scheduling.rate.interval.count() > 0)
+        scheduling.slot_count = 1;
+    scheduling.prefetch = scheduling.slot_count;
+}
+
+void stay_open(worker_options& own, dice& roll) {
+    auto& scheduling = own.scheduling;
+    own.stays_open = true;
+    scheduling.batch_size = 1;
+    const bool prefetches = scheduling.rate.interval.count() == 0 && roll.chance(60);
+    scheduling.prefetch = scheduling.slot_count * (prefetches ? roll.between(2, 8) : 1);
+}
+
+void draw_ends(worker_options& own, dice& roll, bool in_peace) {
+    const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
+    if (roll.chance(15))
+        own.scheduling.task_count_max = roll.between(1, 4);
+    own.lifecycle.ends_when_empty = own.scheduling.awaits_retries = roll.chance(10);
+    if (roll.chance(10))
+        own.lifecycle.idle_time_max = up_to(20'000);
+    if (roll.chance(10))
+        own.lifecycle.time_max = up_to(100'000);
+    if (roll.chance(30))
+        own.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
+    own.scheduling.has_drain_timeout = own.lifecycle.drain_time_max.has_value();
+    // No lease keeps a body: one that is unread for too long loses its run, which is no peace.
+    own.reader_may_stall =
+        !in_peace || own.has_command || own.lifecycle.drain_time_max.value_or(0s) < 10s;
+}
+
+void draw_wants(worker_options& own, dice& roll) {
+    own.has_command_file = !own.has_command || roll.chance(97);
+    own.has_retry_queues = roll.chance(95);
+    own.may_publish = roll.chance(95);
+    own.reconnects = roll.chance(90);
+    if (own.has_command && (!own.may_publish || roll.chance(10)))
+        own.scheduling.long_runs = tools::scheduling::long_run_policy::warn;
+    if (roll.chance(5))
+        own.scheduling.retries.at_end = tools::scheduling::failure_action::stop;
+}
+
+} // namespace taskwire::simulation::tasks

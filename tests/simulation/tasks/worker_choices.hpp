@@ -1,0 +1,19 @@
+#pragma once
+
+#include <simulation/tasks/worker.hpp>
+
+/// What a seed decides about a worker's options.
+namespace taskwire::simulation::tasks {
+
+/// Several queues, a rate, batches.
+void draw_scheduling(worker_options& own, dice& roll);
+/// As make_scheduler_options does.
+void leave_out_command(worker_options& own);
+/// Likewise for --stay-open, with or without --prefetch.
+void stay_open(worker_options& own, dice& roll);
+/// The ends that its options ask for.
+void draw_ends(worker_options& own, dice& roll, bool in_peace);
+/// What it lacks, or may not do.
+void draw_wants(worker_options& own, dice& roll);
+
+} // namespace taskwire::simulation::tasks
