@@ -106,7 +106,7 @@ option_group record_format_options(input_options& out, raw_input& raw) {
               "The header row has the keys, and all values are strings. The separator, a title "
               "above the header, and UTF-16 are detected."},
              {"--records", takes::nothing(raw.records),
-              "Publish each element of a JSON array, or each JSON line",
+              "Publish each record of a JSON array or of JSON Lines",
               "The body is the record as compact JSON. If it is a string, the body is its text."},
              {"--separator", takes::parsed("STRING", csv.separator, parse_separator, {}, {"tab"}),
               "The character between cells, or tab"},

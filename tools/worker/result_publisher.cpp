@@ -170,6 +170,8 @@ asio::awaitable<bool> result_publisher::ensure_next_queue() {
         co_await read_queue_counts(by_, queue);
         co_return true;
     } catch (const error& fault) {
+        if (is_away(fault))
+            warn(queue, "the queue is unavailable");
         if (fault.code() == reply_code::access_refused || is_away(fault))
             co_return true; // publishing will tell
         if (fault.code() != reply_code::not_found)
