@@ -12,7 +12,7 @@ import time
 
 from chaos_support import ALL_S, Broker, count_of, seeded, until
 
-KILL_COUNT = 20  # spread evenly over the output
+KILL_COUNT = 20  # spread evenly over the tasks
 BROKER_KILLS = (6, 14)  # which of them
 OPTIONS = ["--queue-type", "classic", "--max-crashes", "20", "-j", "2"]
 
@@ -28,10 +28,10 @@ class Fleet:
     def start(self, command):
         return subprocess.Popen([*self.program, *command], stdin=subprocess.DEVNULL, stdout=self.out)
 
-    def harass(self, output, size, roll):
-        """Until the file `output` has nearly that size."""
+    def harass(self, progress, size, roll):
+        """Until the file `progress` has nearly that size."""
         for kill in range(1, KILL_COUNT + 1):
-            until(lambda: output.stat().st_size >= size * kill / (KILL_COUNT + 1), "progress", patience_s=ALL_S)
+            until(lambda: progress.stat().st_size >= size * kill / (KILL_COUNT + 1), "progress", patience_s=ALL_S)
             if kill in BROKER_KILLS:
                 self.broker.do("kill")
                 self.broker.do("resume")
@@ -56,13 +56,16 @@ def run_locally(command, lines):
 
 
 def wait_in_order(taskwire, broker, tasks, output, roll):
+    """The output stalls behind the task of a killed worker, so a file with a byte for each run shows the progress."""
     expected = run_locally(["factor"], tasks.read_bytes())
-    with tasks.open() as lines, output.open("wb") as out, \
-            Fleet(taskwire, broker, [["--reply", "numbers", "factor", "{}"]] * 3) as fleet, \
+    runs = output.with_name("runs")
+    runs.touch()
+    command = ["--reply", "numbers", "sh", "-c", 'printf . >>"$1"; exec factor "$0"', "{}", runs]
+    with tasks.open() as lines, output.open("wb") as out, Fleet(taskwire, broker, [command] * 3) as fleet, \
             subprocess.Popen([taskwire, "producer", "-u", broker.url, "--create", "--queue-type", "classic", "--wait",
                               "--keep-order", "numbers"], stdin=lines, stdout=out) as producer:
         try:
-            fleet.harass(output, len(expected), roll)
+            fleet.harass(runs, len(expected.splitlines()), roll)
             assert producer.wait(ALL_S) == 0, "the producer has failed"
         finally:
             producer.kill()

@@ -143,7 +143,7 @@ class layout_finder {
             fail("there is no complete row in the first MiB",
                  "check for a quote that is not closed");
         else if (options_.header_line > 1)
-            fail(fmt::format("there is no header at line {}", *options_.header_line),
+            fail(fmt::format("there is no header at line {}", options_.header_line.value_or(1)),
                  "check --header-line");
     }
 

@@ -97,7 +97,8 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
         }
         out += out.size() > 1 ? "," : "";
         is_named ? out.append(keys_[column]) : out.append("\"").append(number).append("\"");
-        if (!append_json_string(out += ':', value))
+        out += ':';
+        if (!append_json_string(out, value))
             return fmt::format("column {} is not UTF-8; {}", column + 1, encoding_remedy);
     }
     out += '}';

@@ -51,8 +51,8 @@ template <class Measure>
 mode find_mode(const csv_sample& sample, Measure measure) {
     std::map<std::size_t, std::size_t> counts;
     for (const sample_row& each : sample.rows)
-        if (each.fault.empty() && measure(each) > 1)
-            ++counts[measure(each)];
+        if (const std::size_t value = measure(each); each.fault.empty() && value > 1)
+            ++counts[value];
     mode result;
     for (const auto& [value, count] : counts)
         if (count >= result.count)

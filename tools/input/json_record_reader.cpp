@@ -110,8 +110,9 @@ void json_record_reader::take(char next, record_batch& out) {
         is_in_string_ = true;
     } else if (next == '{' || next == '[') {
         ++depth_;
-    } else if ((next == '}' || next == ']') && depth_ > 0 && --depth_ == 0) {
-        end_record(out);
+    } else if ((next == '}' || next == ']') && depth_ > 0) {
+        if (--depth_ == 0)
+            end_record(out);
     }
 }
 

@@ -108,7 +108,7 @@ asio::awaitable<void> producer::work() {
         client_.close(ignored);
     }
     if (results_)
-        co_await await_results();
+        co_await await_results(*results_);
 }
 
 /// If the broker cannot be reached at the start, the address is probably wrong: the producer waits
@@ -155,19 +155,19 @@ asio::awaitable<void> producer::await_end() {
         co_await changed_.wait_until(patient_until);
 }
 
-asio::awaitable<void> producer::await_results() {
-    results_->replies().report_outages();
+asio::awaitable<void> producer::await_results(result_collector& results) {
+    results.replies().report_outages();
     while (awaits_results())
         co_await changed_.wait();
     const auto given_up_at = clock::now();
     const auto patient_until = [&] {
-        return std::max(given_up_at, results_->last_read_at()) + reader_patience;
+        return std::max(given_up_at, results.last_read_at()) + reader_patience;
     };
-    while (!results_->is_settled() && clock::now() < patient_until())
+    while (!results.is_settled() && clock::now() < patient_until())
         co_await changed_.wait_until(patient_until());
-    results_->abandon();
-    results_->stop_waiting();
-    co_await results_->replies().close();
+    results.abandon();
+    results.stop_waiting();
+    co_await results.replies().close();
     co_await await_end(); // of a pipe that gets the --rejects
 }
 

@@ -65,7 +65,7 @@ class producer {
     asio::awaitable<void> open_publisher();
     asio::awaitable<void> change_channel();
     asio::awaitable<void> await_end();
-    asio::awaitable<void> await_results();
+    asio::awaitable<void> await_results(result_collector& results);
     bool awaits_confirms() const;
     bool awaits_results() const;
 

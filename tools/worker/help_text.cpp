@@ -38,6 +38,8 @@ command_help help_text() {
              "number, and {slot} with the slot number. The command also gets variables such as "
              "$TASK_ID and $TASK_ATTEMPT, and all metadata as JSON in $TASK_METADATA. See "
              "taskwire(7) for the full list.",
+             "The stdout of COMMAND is printed, unless --reply sends it to the producer or --then "
+             "turns it into further tasks.",
              "INT, TERM or HUP starts a graceful shutdown: the worker takes no more tasks and "
              "waits for those that are running. A second signal terminates them and returns them "
              "to the queue. A third exits immediately.",

@@ -115,10 +115,10 @@ asio::awaitable<bool> queue_probe::is_queue_empty(std::size_t queue, bool needs_
 // --- whether those in rungs are still there
 
 void queue_probe::on_event(const scheduling::task_event& what) {
-    using kind = scheduling::event_kind;
-    if (what.kind == kind::kept)
+    if (what.kind == scheduling::event_kind::kept)
         queues_[what.queue.value_or(0)].waiting.on_kept();
-    if (what.kind != kind::over || what.end.outcome != scheduling::task_outcome::retried)
+    if (what.kind != scheduling::event_kind::over ||
+        what.end.outcome != scheduling::task_outcome::retried)
         return;
     if (next_check_.expiry() > clock::now() + what.end.retry_in)
         next_check_.cancel(); // it would be too late

@@ -9,7 +9,7 @@ complete -c taskwire-producer -s f -l file -r -F -d 'Publish the content of each
 complete -c taskwire-producer -l keep-empty -d 'Publish empty lines instead of skipping them'
 complete -c taskwire-producer -l max-size -x -a '' -d 'Refuse tasks that are larger than SIZE'
 complete -c taskwire-producer -l csv -d 'Publish each row of a CSV file as a JSON object'
-complete -c taskwire-producer -l records -d 'Publish each element of a JSON array, or each JSON line'
+complete -c taskwire-producer -l records -d 'Publish each record of a JSON array or of JSON Lines'
 complete -c taskwire-producer -l separator -x -a 'tab' -d 'The character between cells, or tab'
 complete -c taskwire-producer -l header-line -x -a '' -d 'The header is in line N'
 complete -c taskwire-producer -l no-header -d 'The first row is a task, too'

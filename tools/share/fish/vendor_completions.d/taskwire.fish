@@ -12,7 +12,7 @@ complete -c taskwire -n '__fish_seen_subcommand_from producer' -s f -l file -r -
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l keep-empty -d 'Publish empty lines instead of skipping them'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l max-size -x -a '' -d 'Refuse tasks that are larger than SIZE'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l csv -d 'Publish each row of a CSV file as a JSON object'
-complete -c taskwire -n '__fish_seen_subcommand_from producer' -l records -d 'Publish each element of a JSON array, or each JSON line'
+complete -c taskwire -n '__fish_seen_subcommand_from producer' -l records -d 'Publish each record of a JSON array or of JSON Lines'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l separator -x -a 'tab' -d 'The character between cells, or tab'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l header-line -x -a '' -d 'The header is in line N'
 complete -c taskwire -n '__fish_seen_subcommand_from producer' -l no-header -d 'The first row is a task, too'
