@@ -211,7 +211,7 @@ std::size_t scheduling_rules::used_slot_count(bool with_all_delayed) const {
         if (each.slot)
             busy.insert(*each.slot);
         else if ((each.is_delayed && with_all_delayed) ||
-                 (!came_unasked && !queues_[each.from.queue].is_breaker_open))
+                 (!came_unasked && !each.is_postponed && !queues_[each.from.queue].is_breaker_open))
             ++waiting[each.from.queue];
     }
     std::size_t count = busy.size();

@@ -27,6 +27,7 @@ class scheduling_rules {
 
     // inputs
     void on_delivery(number which, const tools::scheduling::origin& from, const message& what);
+    void on_postponed(number which) { hand_.at(which).is_postponed = true; }
     void on_run_ended(std::size_t slot, bool is_done);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
@@ -55,6 +56,7 @@ class scheduling_rules {
         tools::scheduling::origin from;
         time_point came_at;
         bool is_delayed = false;
+        bool is_postponed = false; ///< only its acknowledgement is left
         bool is_unsettled = true;
         bool is_leased = false;
         bool is_running = false;

@@ -262,6 +262,8 @@ void worker::execute(const action::publish& request) {
             if (is_kept && what.to == destination::failed_queue)
                 book_.on_kept(copy.task, attempt, what.lost_runs);
             judge_.on_copied(request.task, is_kept);
+            if (is_kept && what.to == destination::retry_queue && !what.failure)
+                rules_.on_postponed(request.task);
             const publish_result result = is_kept       ? publish_result::confirmed
                                           : is_answered ? why_not_kept(what)
                                                         : publish_result::failed;

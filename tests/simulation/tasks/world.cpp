@@ -342,8 +342,9 @@ outcome run(std::uint64_t seed, bool tracing) {
 }
 
 std::span<const regression> regressions() {
-    static constexpr std::array found{regression{
-        1325669680683201, "a batch started while a probe was bringing one of its tasks"}};
+    static constexpr std::array found{
+        regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
+        regression{2073555003387302, "a postponed task whose ack was held back counted as held"}};
     return found;
 }
 
