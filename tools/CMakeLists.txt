@@ -86,8 +86,8 @@ taskwire_add_room(input
     USES taskwire_tools_cli)
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
-        high_priority_rungs.cpp pause_marker.cpp queue_traits.cpp queues.cpp retry_delays.cpp
-        work_queue_name.cpp
+        high_priority_rungs.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
+        retry_delays.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
 taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp

@@ -25,7 +25,8 @@ taskwire_add_room_test(task_format
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
     property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp
     task_line_test.cpp task_parser_test.cpp)
-taskwire_add_room_test(broker advice_test.cpp broker_version_test.cpp queue_traits_test.cpp)
+taskwire_add_room_test(broker
+    advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
     breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
     expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp

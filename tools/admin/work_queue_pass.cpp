@@ -1,5 +1,6 @@
 #include <admin/work_queue_pass.hpp>
 
+#include <broker/policy.hpp>
 #include <broker/queue_traits.hpp>
 #include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>

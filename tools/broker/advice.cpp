@@ -412,21 +412,4 @@ std::string describe_blocked(bool blocked, std::string_view reason) {
                           : fmt::format("broker paused publishers: {}; waiting", reason);
 }
 
-std::string quoted_for_pattern(std::string_view text) {
-    std::string result;
-    for (const char c : text) {
-        if (std::string_view(R"(\^$.|?*+()[]{})").find(c) != std::string_view::npos)
-            result += '\\';
-        result += c;
-    }
-    return result;
-}
-
-std::string safe_policy(const std::string& queue, const std::string& vhost) {
-    const std::string pattern = "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease)))";
-    return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
-                       vhost_option(vhost),
-                       shell_operands({queue, pattern, R"({"overflow":"reject-publish"})"}));
-}
-
 } // namespace taskwire::tools

@@ -47,11 +47,4 @@ bool is_message_refused(const publish_outcome& outcome);
 /// `broker paused publishers: low on memory; waiting`, or that publishing goes on.
 std::string describe_blocked(bool blocked, std::string_view reason);
 
-/// Escapes `text` for use in a regular expression.
-std::string quoted_for_pattern(std::string_view text);
-
-/// The command that sets a policy under which `queue` and its other queues lose no task. It
-/// replaces any other policy: RabbitMQ applies only the one with the highest priority.
-std::string safe_policy(const std::string& queue, const std::string& vhost);
-
 } // namespace taskwire::tools

@@ -1,5 +1,6 @@
 #include <failed/inspection.hpp>
 
+#include <broker/policy.hpp>
 #include <failed/copies.hpp>
 #include <failed/listing.hpp>
 #include <io/confirmation.hpp>

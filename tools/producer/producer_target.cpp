@@ -1,6 +1,7 @@
 #include <producer/producer.hpp>
 
 #include <broker/broker_version.hpp>
+#include <broker/policy.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <task_format/postponement.hpp>

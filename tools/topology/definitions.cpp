@@ -1,6 +1,7 @@
 #include <topology/definitions.hpp>
 
-#include <broker/advice.hpp>
+#include <broker/policy.hpp>
+#include <cli/shell_word.hpp>
 #include <encoding/table_json.hpp>
 
 #include <fmt/format.h>

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <broker/advice.hpp>
+#include <broker/policy.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
 #include <worker/copy_publisher.hpp>
