@@ -99,7 +99,7 @@ taskwire_add_room(status
 # The subcommands. None sees another.
 taskwire_add_room(producer
     SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_options.cpp
-        kept_input.cpp kept_parts.cpp options.cpp producer.cpp producer_input.cpp
+        kept_input.cpp kept_parts.cpp listed_tasks.cpp options.cpp producer.cpp producer_input.cpp
         producer_outcomes.cpp producer_target.cpp record_count.cpp rejects_file.cpp
         reply_consumer.cpp result_collector.cpp result_ledger.cpp results.cpp run.cpp spool.cpp
         tracker.cpp

@@ -5,6 +5,7 @@ Usage: dry_run_test.py TASKWIRE
 import csv
 import io
 import json
+import os
 import random
 import subprocess
 import sys
@@ -75,6 +76,23 @@ class DryRun(unittest.TestCase):
         self.assertEqual(dry_run(b"a\nb\0c", "-0")[0], b"a\nb\0c\0")
         task, = objects(b"a\n", "--print", "json", "--id", "line", "-H", "k=v")
         self.assertEqual((task["body"], task["id"], task["headers"]), ("a", "1", {"k": "v"}))
+
+    def test_it_stops_where_a_real_run_would(self):
+        options = ["--max-size", "1", "--stop-on-error", "q"]
+        self.assertEqual(dry_run(b"a\nbb\nc\n", *options, expect=75)[0], b"a\n")
+        self.assertEqual(dry_run(b"", *options, "a", "bb", "c", expect=75)[0], b"a\n")
+        self.assertEqual(dry_run(b"", *options, "a", "bb", expect=1)[0], b"a\n")
+
+    def test_it_waits_for_a_non_blocking_stdin(self):
+        source, sink = os.pipe()
+        os.set_blocking(source, False)
+        with subprocess.Popen([TASKWIRE, "producer", "--dry-run"], stdin=source, stdout=subprocess.PIPE) as process:
+            with open(sink, "wb", buffering=0) as pipe:
+                for number in range(100):
+                    pipe.write(b"task number %d\n" % number)
+                    self.assertEqual(process.stdout.readline(), b"task number %d\n" % number)
+            self.assertEqual(process.wait(60), 0)
+        os.close(source)
 
     def test_jsonl_points_to_records(self):
         for data in (b'{"id": 1, "path": "a"}', b'{"id": 1}', b'[{"a": 1}]', b'{\n"a": 1\n}'):

@@ -1,6 +1,7 @@
 #include <io/descriptor.hpp>
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -25,14 +26,10 @@ std::error_code append_all(int descriptor, std::size_t size_max, std::string& ou
     while (true) {
         const std::size_t before = out.size();
         out.resize(before + chunk_size);
-        const ssize_t got = ::read(descriptor, out.data() + before, chunk_size);
-        out.resize(before + (got > 0 ? static_cast<std::size_t>(got) : 0));
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0)
-            return last_error();
-        if (got == 0)
-            return {};
+        std::error_code fault;
+        out.resize(before + read_some(descriptor, std::span(out).subspan(before), fault).size());
+        if (out.size() == before)
+            return fault;
         if (out.size() > size_max)
             return std::make_error_code(std::errc::file_too_large);
     }
@@ -83,6 +80,20 @@ bool write_all(int descriptor, std::string_view content) {
         content.remove_prefix(written > 0 ? static_cast<std::size_t>(written) : 0);
     }
     return true;
+}
+
+std::string_view read_some(int descriptor, std::span<char> buffer, std::error_code& fault) {
+    while (true) {
+        if (const ssize_t got = ::read(descriptor, buffer.data(), buffer.size()); got >= 0)
+            return {buffer.data(), static_cast<std::size_t>(got)};
+        if (errno == EAGAIN) { // our parent has made it non-blocking
+            pollfd input{.fd = descriptor, .events = POLLIN, .revents = 0};
+            ::poll(&input, 1, -1);
+        } else if (errno != EINTR) {
+            fault = last_error();
+            return {};
+        }
+    }
 }
 
 std::error_code read_file(const std::string& path, std::size_t size_max, std::string& out) {

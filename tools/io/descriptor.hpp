@@ -1,5 +1,6 @@
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -37,6 +38,10 @@ void close_descriptors_from(int first);
 
 /// Writes everything, and waits if it must. Errors: returns false, with errno set.
 bool write_all(int descriptor, std::string_view content);
+
+/// Waits for input, and returns what it has put into `buffer`: nothing at the end of the input, or
+/// if it has set `fault`.
+std::string_view read_some(int descriptor, std::span<char> buffer, std::error_code& fault);
 
 /// Reads a whole file. Errors: returns its error; errc::file_too_large above `size_max` bytes.
 std::error_code read_file(const std::string& path, std::size_t size_max, std::string& out);

@@ -2,6 +2,7 @@
 
 #include <input/json_task.hpp>
 #include <io/descriptor.hpp>
+#include <producer/listed_tasks.hpp>
 #include <producer/results.hpp>
 #include <task_format/task_line.hpp>
 
@@ -32,18 +33,13 @@ class task_preview {
           json_(defaults_of(options)) {}
 
     int run() {
-        std::uint64_t number = 0;
-        for (const std::string& body : options_.bodies) {
-            ++number;
-            show(body, {.number = number, .line = number});
-        }
-        for (const std::string& path : options_.files) {
-            ++number;
-            show_file({.file = path, .number = number, .line = number});
-        }
         if (options_.input == input_kind::standard_input)
             show_stdin();
+        else
+            show_listed_tasks();
         flush();
+        if (!end_.input_finished && has_too_many_errors())
+            log_.info("a real run would stop here");
         const task_counts& counts = end_.counts;
         log_.plain(
             fmt::format("{} would be published, {} refused", counts.confirmed, counts.refused),
@@ -52,36 +48,46 @@ class task_preview {
     }
 
   private:
-    void show_file(const tracked_task& task) {
-        std::string body;
-        if (const auto fault = read_file(task.file, options_.reading.records.size_max, body))
-            return refuse(task, fault == std::errc::file_too_large ? too_large : fault.message());
-        show(body, task);
+    /// True if --max-errors would stop a real run here.
+    bool has_too_many_errors() const {
+        return options_.errors_max && end_.counts.errors() >= *options_.errors_max;
+    }
+
+    void show_listed_tasks() {
+        for (std::uint64_t number = 1; number <= count_listed_tasks(options_); ++number) {
+            if (has_too_many_errors())
+                return;
+            const listed_task next = load_listed_task(options_, number);
+            if (next.fault.empty())
+                show(next.body, next.task);
+            else
+                refuse(next.task, next.fault);
+        }
+        end_.input_finished = true;
     }
 
     void show_stdin() {
         input_reader reader(options_.reading);
         std::vector<char> chunk(preview_chunk_size);
-        for (ssize_t size = 1; size != 0 && !end_.fault && !end_.output_failed;) {
-            size = ::read(STDIN_FILENO, chunk.data(), chunk.size());
-            if (size < 0) {
-                log_.error("cannot read stdin: " + std::generic_category().message(errno));
-                end_.fault = exit_code::no_input;
-                return;
-            }
-            const std::string_view bytes(chunk.data(), static_cast<std::size_t>(size));
+        for (bool is_last = false; !is_last && !end_.fault && !end_.output_failed;) {
+            std::error_code fault;
+            const std::string_view bytes = read_some(STDIN_FILENO, chunk, fault);
+            if (fault)
+                return fail({"cannot read stdin: " + fault.message(), {}, exit_code::no_input});
+            is_last = bytes.empty();
             const record_batch& batch = reader.read(bytes, more_after(bytes.size()));
             for (const std::string& each : batch.warnings)
                 log_.warning(each);
-            for (const record& each : batch.records)
+            for (const record& each : batch.records) {
                 show_record(each);
-            flush();
-            if (batch.fault) {
-                const advice why = advise_on_input(*batch.fault, options_.reading);
-                log_.error(why.problem, why.remedy);
-                end_.fault = why.code;
+                if (has_too_many_errors())
+                    return;
             }
+            flush();
+            if (batch.fault)
+                fail(advise_on_input(*batch.fault, options_.reading));
         }
+        end_.input_finished = true;
     }
 
     void show_record(const record& from) {
@@ -100,8 +106,6 @@ class task_preview {
 
     void show(std::string_view body, const tracked_task& task,
               const task_overrides* overrides = nullptr) {
-        if (body.size() > options_.reading.records.size_max)
-            return refuse(task, too_large);
         ++end_.counts.confirmed;
         const task_message message = messages_.build({body, task.line, task.file, overrides},
                                                      std::chrono::system_clock::now());
@@ -123,6 +127,11 @@ class task_preview {
         log_.error(fmt::format("{}: {}", label_of(task, options_.input), why));
     }
 
+    void fail(const advice& why) {
+        log_.error(why.problem, why.remedy);
+        end_.fault = why.code;
+    }
+
     void flush() {
         if (!end_.output_failed && !write_all(STDOUT_FILENO, text_)) {
             end_.output_failed = true;
@@ -137,7 +146,7 @@ class task_preview {
     json_task_reader json_;
     bool is_terminal_ = ::isatty(STDOUT_FILENO) == 1;
     std::string text_;
-    run_end end_{.counts = {}, .input_finished = true};
+    run_end end_{};
 };
 
 } // namespace

@@ -71,8 +71,7 @@ class producer {
 
     // producer_input.cpp: reading and publishing
     asio::awaitable<void> publish_input();
-    asio::awaitable<void> publish_bodies();
-    asio::awaitable<void> publish_files();
+    asio::awaitable<void> publish_listed_tasks();
     asio::awaitable<void> publish_stdin();
     asio::awaitable<void> publish_records(std::span<const record> batch);
     asio::awaitable<void> reject_piece(const record& piece);

@@ -1,5 +1,6 @@
 #include <producer/producer.hpp>
 
+#include <producer/listed_tasks.hpp>
 #include <producer/record_count.hpp>
 
 #include <asio/buffer.hpp>
@@ -8,7 +9,6 @@
 
 #include <unistd.h>
 
-#include <cerrno>
 #include <vector>
 
 /// Reading the input, and publishing it within the window.
@@ -30,22 +30,13 @@ asio::awaitable<void> producer::publish_input() {
         output_->on_taken([this] { changed_.now(); });
     }
     started_ = clock::now();
-    if (options_.input == input_kind::bodies)
-        total_ = options_.bodies.size();
-    else if (options_.input == input_kind::files)
-        total_ = options_.files.size();
+    const bool reads_stdin = options_.input == input_kind::standard_input;
+    if (!reads_stdin)
+        total_ = count_listed_tasks(options_);
     else if (says_.line().enabled())
         total_ = count_records(STDIN_FILENO, options_.reading);
     show_progress();
-    switch (options_.input) {
-    case input_kind::bodies:
-        return publish_bodies();
-    case input_kind::files:
-        return publish_files();
-    case input_kind::standard_input:
-        break;
-    }
-    return publish_stdin();
+    return reads_stdin ? publish_stdin() : publish_listed_tasks();
 }
 
 template <class Body>
@@ -69,48 +60,23 @@ void producer::submit(Body body, tracked_task task, const task_overrides* overri
                        [this, key](const publish_outcome& outcome) { on_outcome(key, outcome); });
 }
 
-asio::awaitable<void> producer::publish_bodies() {
-    std::uint64_t number = 0;
-    for (const std::string& body : options_.bodies) {
-        if (is_stopped())
-            co_return;
-        ++number;
-        tracked_task task{.rejected = add_frame(body, options_.reading.records),
-                          .number = number,
-                          .line = number};
-        if (body.size() > options_.reading.records.size_max) {
-            refuse(too_large, std::move(task));
-            continue;
-        }
-        if (is_full(body.size()))
-            co_await await_room(body.size());
-        if (is_stopped())
-            co_return;
-        submit(body, std::move(task));
-    }
-    input_ = input_state::finished;
-}
-
-asio::awaitable<void> producer::publish_files() {
-    std::uint64_t number = 0;
-    for (const std::string& path : options_.files) {
-        ++number;
+asio::awaitable<void> producer::publish_listed_tasks() {
+    for (std::uint64_t number = 1; number <= count_listed_tasks(options_); ++number) {
         // A regular file is always ready: let signals and confirms have their turn.
-        co_await asio::post(strand_, asio::use_awaitable);
+        if (options_.input == input_kind::files)
+            co_await asio::post(strand_, asio::use_awaitable);
         if (is_stopped())
             co_return;
-        tracked_task task{.rejected = path + "\n", .file = path, .number = number, .line = number};
-        std::string body;
-        if (const auto fault = read_file(path, options_.reading.records.size_max, body)) {
-            const bool large = fault == std::errc::file_too_large;
-            refuse(large ? too_large : fault.message(), std::move(task));
+        listed_task next = load_listed_task(options_, number);
+        if (!next.fault.empty()) {
+            refuse(next.fault, std::move(next.task));
             continue;
         }
-        if (is_full(body.size()))
-            co_await await_room(body.size());
+        if (is_full(next.body.size()))
+            co_await await_room(next.body.size());
         if (is_stopped())
             co_return;
-        submit(std::move(body), std::move(task));
+        submit(std::move(next.body), std::move(next.task));
     }
     input_ = input_state::finished;
 }
@@ -200,14 +166,7 @@ asio::awaitable<std::size_t> producer::read_stdin(std::span<char> chunk) {
     } else {
         // A regular file is always ready: let signals and confirms have their turn.
         co_await asio::post(strand_, asio::use_awaitable);
-        ssize_t got = 0;
-        do
-            got = ::read(STDIN_FILENO, chunk.data(), chunk.size());
-        while (got < 0 && errno == EINTR);
-        if (got < 0)
-            fault = {errno, std::system_category()};
-        else
-            size = static_cast<std::size_t>(got);
+        size = read_some(STDIN_FILENO, chunk, fault).size();
     }
     if (fault && !is_stopped()) {
         fail({fmt::format("cannot read stdin: {}", fault.message()), {}, exit_code::no_input});

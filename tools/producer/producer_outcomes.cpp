@@ -193,8 +193,7 @@ void producer::on_closed(const close_reason& why) {
     } else if (input_ != input_state::finished || tracker_.outstanding() > 0) {
         says_.error(
             fmt::format("{}; {} unconfirmed", what.problem, count_of(tracker_.outstanding())),
-            "you can run the command again: nothing is lost, but some tasks may be published "
-            "twice");
+            run_again);
     }
     stop();
 }
