@@ -93,7 +93,6 @@ class Faults(ResultCase):
 
     def test_a_full_temporary_folder_ends_the_wait(self):
         def limit_files():
-            signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
             resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
         producer, replies = self.start_producer("-k", "a", "b", preexec_fn=limit_files)
         self.until_count(2)

@@ -50,6 +50,7 @@ std::string remedy_for(const invocation& call, const correction& meant) {
 int run_program(invocation call, std::span<char*> arguments, entry_point run) {
     open_standard_descriptors();
     std::signal(SIGPIPE, SIG_IGN);
+    std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then fails like one to a full disk
     redrawn_line no_line(STDERR_FILENO, false);
     reporter says(call.tool, no_line, 0, false);
     call.arguments.assign(arguments.begin(), arguments.end());
