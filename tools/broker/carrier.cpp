@@ -9,8 +9,6 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::chrono::seconds carrier_close_time_max{1}; // it may still wait for a leader
-
 spec::basic::publish to_queue(std::string_view name) {
     return {.routing_key = name, .mandatory = true};
 }
@@ -21,7 +19,7 @@ carrier::carrier(const strand& executor, const connect_options& to)
     : strand_(executor), to_(to), changed_(executor) {
     to_.protocol.connection_name += " (copies)";
     to_.protocol.request_timeout = answer_time_max;
-    to_.protocol.close_timeout = carrier_close_time_max;
+    to_.protocol.close_timeout = close_time_max;
 }
 
 /// Who asks comes first: copies would never leave it a gap.

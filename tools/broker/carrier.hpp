@@ -33,6 +33,8 @@ class carrier {
   public:
     /// A leader that is there answers sooner, also on a busy broker.
     static constexpr std::chrono::seconds answer_time_max{10};
+    /// A connection that still waits for a leader does not answer a close either.
+    static constexpr std::chrono::seconds close_time_max{1};
 
     carrier(const strand& executor, const connect_options& to);
 

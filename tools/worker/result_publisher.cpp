@@ -51,7 +51,9 @@ asio::awaitable<publish_result> result_publisher::publish(scheduling::outgoing m
         else
             result = co_await send_next_task(message, *task, id);
     } catch (const error& fault) {
-        warn(queue, advise(fault, make_advice_context(log_.tool(), by_.broker(), queue)).problem);
+        const advice_context context = make_advice_context(log_.tool(), by_.broker(), queue);
+        warn(queue, is_away(fault) ? "the queue is unavailable; its node may be down"
+                                   : advise(fault, context).problem);
     }
     co_return result;
 }
@@ -101,7 +103,9 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
         co_return publish_result::confirmed;
     bool is_missing = false;
     try {
-        co_await read_queue_counts(by_, queue);
+        // RabbitMQ 4 nacks messages for a node that has crashed, and then does not answer this
+        // request. The results of other tasks must not wait behind it.
+        co_await read_queue_counts(was_returned ? by_ : spare_, queue);
     } catch (const error& fault) {
         if (is_away(fault) || !is_channel_error(fault))
             throw;
@@ -159,7 +163,7 @@ publish_result result_publisher::judge(const std::string& queue, const publish_o
         return publish_result::forbidden;
     }
     warn(queue, outcome.what() == publish_outcome::kind::nacked
-                    ? "the broker nacks tasks; the queue may be full"
+                    ? "the broker nacks tasks; the queue may be full, or its node may be down"
                     : outcome.text());
     return is_message_refused(outcome) ? publish_result::refused : publish_result::failed;
 }

@@ -20,10 +20,15 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class result_publisher {
   public:
+    /// `spare` is another connection, for requests that may get no answer.
     /// `on_forbidden`: the user may not publish at all.
-    result_publisher(carrier& by, const worker_options& options, reporter& log,
+    result_publisher(carrier& by, carrier& spare, const worker_options& options, reporter& log,
                      std::function<void(const advice&)> on_forbidden)
-        : by_(by), options_(options), log_(log), on_forbidden_(std::move(on_forbidden)) {}
+        : by_(by),
+          spare_(spare),
+          options_(options),
+          log_(log),
+          on_forbidden_(std::move(on_forbidden)) {}
     result_publisher(const result_publisher&) = delete;
     result_publisher& operator=(const result_publisher&) = delete;
     ~result_publisher() = default;
@@ -48,6 +53,7 @@ class result_publisher {
     void warn(const std::string& queue, const std::string& problem);
 
     carrier& by_;
+    carrier& spare_;
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;

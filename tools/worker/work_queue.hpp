@@ -23,7 +23,7 @@ namespace taskwire::tools::worker {
 /// *Lifetimes*: what it gets by reference is borrowed.
 struct work_queue {
     work_queue(const queue_choice& choice, const worker_options& options, carrier& by,
-               uuid_source& ids, reporter& say,
+               carrier& spare, uuid_source& ids, reporter& say,
                const std::function<void(const advice&)>& on_refused)
         : name(choice.name),
           failed(choice.failed),
@@ -37,7 +37,7 @@ struct work_queue {
                    waiting.on_retry(rung, rungs::clock::now(), at_least);
                },
                [this](const std::string& rung) { waiting.on_missing(rung, rungs::clock::now()); }}),
-          results(by, options, say, on_refused),
+          results(by, spare, options, say, on_refused),
           leases(by, ids, name, options.lease_time, say) {}
 
     std::string name;

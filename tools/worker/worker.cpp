@@ -60,6 +60,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
       carrier_(strand_, make_carrier_options(to, say)),
+      spare_carrier_(strand_, to),
       queues_(make_queues()),
       scheduler_(make_scheduler_options(options)),
       lifecycle_(scheduler_, make_lifecycle_options(options), clock::now()),
@@ -97,6 +98,7 @@ int worker::run() {
         pauses_.stop();
         responder_.stop();
         carrier_.close();
+        spare_carrier_.close();
         family_->stop();
         say_.line().detach();
         escalate(fault);
@@ -121,7 +123,7 @@ client_options worker::make_client_options(const connect_options& to) {
 work_queues worker::make_queues() {
     work_queues result;
     for (const queue_choice& each : options_.queues)
-        result.emplace_back(each, options_, carrier_, ids_, say_,
+        result.emplace_back(each, options_, carrier_, spare_carrier_, ids_, say_,
                             [this](const advice& why) { fail(why); });
     return result;
 }

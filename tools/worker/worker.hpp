@@ -83,6 +83,7 @@ class worker {
     output out_;
     client client_;
     carrier carrier_;
+    carrier spare_carrier_; // see result_publisher
     uuid_source ids_;
     work_queues queues_;
     scheduling::scheduler scheduler_;
