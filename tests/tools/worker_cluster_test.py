@@ -44,11 +44,35 @@ class HomeCase(OwnBrokerCase):
         until(lambda: self.channel.queue_declare(self.queue, passive=True).method.consumer_count,
               "a consumer")
 
-    def produce(self, *arguments):
-        process = subprocess.Popen([worker_support.PRODUCER, "--url", self.url, self.queue, *arguments],
-                                   stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+    def produce(self, *arguments, url=None, queue=None):
+        process = subprocess.Popen([worker_support.PRODUCER, "--url", url or self.url, queue or self.queue, *arguments],
+                                   stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
         self.addCleanup(self.end, process)
         return process
+
+    def wait_through_an_outage_of_the_reply_queue(self, outage):
+        """A reply queue is on the node that its producer has connected to first."""
+        queue, gate = self.queue + "-here", Gate(self.folder.name)
+        self.channel.queue_declare(queue, durable=True)
+        worker = self.start("--reply", "-j", "3", queue, "--shell",
+                            f"body=$(cat); case $body in slow*) {gate.shell()};; esac; echo $body", bufsize=0)
+        both = f"{self.home.url},{self.url}"
+        patient = self.produce("--wait", "slow", url=both, queue=queue)
+        impatient = self.produce("--wait", "--reconnect", "1s", "slower", url=both, queue=queue)
+        gate.await_begun(2)
+        self.home.do(outage)
+        try:
+            gate.let_go(2)
+            self.hear(worker, "the queue is unavailable")
+            bodies = [str(number) for number in range(40)]
+            other = self.produce("--wait", "-k", "--wait-timeout", "30s", *bodies, queue=queue)
+            self.assertEqual(self.finish(other, expect=0)[0].decode().split(), bodies)
+            self.assertRegex(self.finish(impatient, expect=75)[1], "the reply queue '.*' is unavailable")
+            self.hear(patient, "reconnected")
+            self.hear(patient, "trying again")  # for its queue
+        finally:
+            self.home.do("resume")
+        self.assertEqual(self.finish(patient, expect=0)[0], b"slow\n")
 
     def begin_both_meanwhile(self):
         process = self.start("--once", self.queue, "cat")
@@ -90,6 +114,9 @@ class NodeStopped(HomeCase):
         _, err = self.finish(worker, expect=0)
         self.assertEqual(sorted(done()), list("1234"), err)
         self.assertEqual(self.count(), 0)
+
+    def test_only_the_tasks_of_an_unavailable_reply_queue_wait(self):
+        self.wait_through_an_outage_of_the_reply_queue("stop")
 
     def test_both_tools_begin_meanwhile(self):
         self.home.do("stop")
@@ -181,6 +208,9 @@ class NodeDown(HomeCase):
         self.assertEqual(producer.returncode, 0, err)
         self.assertIn(b"4 confirmed", err)
         self.assertEqual({self.take()[2] for _ in range(4)}, {b"1", b"2", b"3", b"4"})
+
+    def test_only_the_tasks_of_an_unavailable_reply_queue_wait(self):
+        self.wait_through_an_outage_of_the_reply_queue("kill")
 
     def test_both_tools_begin_meanwhile(self):
         self.home.do("kill")

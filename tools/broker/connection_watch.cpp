@@ -46,7 +46,7 @@ void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
     is_connected_ = false;
     // A queue that does not answer may cost the connection: that is one trouble.
-    is_told_ = is_told_ || !away_since_.empty();
+    is_told_ = is_told_ || is_quiet_ || !away_since_.empty();
     if (!std::exchange(is_told_, true))
         say_.warning(
             fmt::format("connection lost: {}; trying again{}", explain(event.why), for_how_long()));
@@ -65,7 +65,7 @@ void connection_watch::on(const client_event::recovered& event) {
     is_told_ = false;
     changed_.now();
     const std::string news = fmt::format("reconnected after {}", format_duration(event.outage));
-    if (!away_since_.empty())
+    if (is_quiet_ || !away_since_.empty())
         say_.detail(news);
     else
         say_.info(news);

@@ -35,6 +35,9 @@ class connection_watch {
     /// The client has ended for good.
     void on_ended();
 
+    /// While it is quiet, it leaves reports about the connection to the tool's other watch.
+    void set_quiet(bool is_quiet) { is_quiet_ = is_quiet; }
+
     bool is_connected() const { return is_connected_; }
     /// True while the broker or a queue is known to be unavailable.
     bool is_in_outage() const { return is_told_ || !away_since_.empty(); }
@@ -78,6 +81,7 @@ class connection_watch {
     std::uint64_t loss_count_ = 0;
     bool is_connected_ = false;
     bool has_ended_ = false;
+    bool is_quiet_ = false;
     bool is_told_ = false;                                                    // the present outage
     std::map<std::string, std::chrono::steady_clock::time_point> away_since_; // by queue
 };

@@ -1,5 +1,6 @@
 #include <producer/reply_consumer.hpp>
 
+#include <broker/carrier.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
 #include <task_format/message_id.hpp>
@@ -17,8 +18,7 @@ namespace {
 
 constexpr consumer_options reply_options{.prefetch_count = 1'000,
                                          .delivery_bytes_max = std::size_t{4} << 20U,
-                                         .on_overflow = on_overflow::stop_reading,
-                                         .on_cancel = on_cancel::consume_again};
+                                         .on_overflow = on_overflow::stop_reading};
 
 } // namespace
 
@@ -33,23 +33,25 @@ reply_consumer::reply_consumer(const strand& executor, const producer_options& o
       watch_(executor, log, context_, options.shared.reconnect.value_or(wait_reconnect_default)) {
     how_.connect = to;
     how_.connect.protocol.connection_name += " (replies)";
+    // RabbitMQ 4 does not answer while the node of the queue is down, not even a close.
+    how_.connect.protocol.request_timeout = carrier::answer_time_max;
+    how_.connect.protocol.close_timeout = carrier::close_time_max;
     how_.recovery.reconnect_for = options.shared.reconnect.value_or(wait_reconnect_default).at_most;
     how_.recovery.start_for = std::chrono::milliseconds::zero();
     how_.on_event = [this](const any_client_event& event) {
-        if (std::holds_alternative<client_event::lost>(event))
-            is_connected_ = false;
-        if (std::holds_alternative<client_event::recovered>(event))
-            is_connected_ = true;
-        if (reports_outages_)
-            watch_.on_event(event);
+        watch_.on_event(event);
+        // The client would wait for an unavailable queue silently, and regardless of --reconnect.
+        if (consumer_ && std::holds_alternative<client_event::lost>(event))
+            consumer_.close(asio::detached); // consume() subscribes again
     };
+    watch_.set_quiet(true);
 }
 
 asio::awaitable<std::optional<advice>> reply_consumer::open() {
     try {
         client_ = co_await client::open(strand_, how_);
         watch_.on_opened();
-        is_connected_ = true;
+        client_.wait_closed([this](const close_reason&) { watch_.on_ended(); });
         co_await declare(client_, queue_);
         consumer_ = co_await client_.open_consumer(queue_.name(), reply_options);
     } catch (const error& fault) {
@@ -62,7 +64,15 @@ asio::awaitable<std::optional<advice>> reply_consumer::open() {
     co_return std::nullopt;
 }
 
-asio::awaitable<void> reply_consumer::consume() {
+/// Throws while the queue is unavailable; open_consumer() alone would wait for it.
+asio::awaitable<void> reply_consumer::subscribe_again() {
+    co_await read_counts(client_, queue_.name());
+    consumer_ = co_await client_.open_consumer(queue_.name(), reply_options);
+}
+
+/// Returns when the subscription has ended; subscribing again shows whether the queue is still
+/// there.
+asio::awaitable<void> reply_consumer::take_replies() {
     const consumer from = consumer_;
     try {
         while (true) {
@@ -71,15 +81,34 @@ asio::awaitable<void> reply_consumer::consume() {
             co_await from.ack(next);
         }
     } catch (const error& fault) {
+        const bool may_be_there = fault.code() == errc::channel_closed ||
+                                  interruption_of(fault) != proto::interruption::gone;
+        if (is_closing_ || !may_be_there)
+            throw;
+    }
+}
+
+asio::awaitable<void> reply_consumer::consume() {
+    try {
+        while (true) {
+            co_await take_replies();
+            std::function<asio::awaitable<void>()> again = [this] { return subscribe_again(); };
+            co_await watch_.repeat_until_done(std::move(again));
+        }
+    } catch (const error& fault) {
         if (is_closing_)
             co_return;
-        const bool is_deleted = fault.code() == reply_code::not_found && !is_away(fault);
-        report_.on_lost(is_deleted
-                            ? advice{fmt::format("the reply queue '{}' was deleted, or has expired",
-                                                 queue_.name()),
-                                     {}}
-                            : advise(fault, context_));
+        report_.on_lost(explain_loss(fault));
     }
+}
+
+advice reply_consumer::explain_loss(const error& fault) const {
+    if (is_away(fault))
+        return {fmt::format("the reply queue '{}' is unavailable", queue_.name()),
+                "start its node: workers cannot finish these tasks until it is back"};
+    if (fault.code() == reply_code::not_found)
+        return {fmt::format("the reply queue '{}' was deleted, or has expired", queue_.name()), {}};
+    return advise(fault, context_);
 }
 
 asio::awaitable<std::optional<queue_counts>> reply_consumer::count_tasks() {
@@ -98,7 +127,7 @@ asio::awaitable<void> reply_consumer::close() {
     if (!client_)
         co_return;
     try {
-        if (is_connected_ && consumer_) {
+        if (is_connected() && consumer_) {
             co_await consumer_.close();
             const spec::queue::delete_ request{.queue = queue_.name()};
             co_await client_.request(request);

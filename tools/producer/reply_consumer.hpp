@@ -30,19 +30,23 @@ class reply_consumer {
                    const connect_options& to, reporter& log, handlers report);
 
     const std::string& queue() const { return queue_.name(); }
-    bool is_connected() const { return is_connected_; }
+    /// False also while the node of the queue is down.
+    bool is_connected() const { return watch_.is_connected() && !watch_.is_in_outage(); }
 
     /// Returns what stands in the way, if anything does.
     asio::awaitable<std::optional<advice>> open();
     /// Until now the publisher's connection has reported them.
-    void report_outages() { reports_outages_ = true; }
+    void report_outages() { watch_.set_quiet(false); }
     /// Of the work queue; nothing if the broker does not tell.
     asio::awaitable<std::optional<queue_counts>> count_tasks();
     /// Deletes the queue, if the broker can be reached.
     asio::awaitable<void> close();
 
   private:
+    asio::awaitable<void> subscribe_again();
+    asio::awaitable<void> take_replies();
     asio::awaitable<void> consume();
+    advice explain_loss(const error& fault) const;
 
     strand strand_;
     const producer_options& options_;
@@ -54,8 +58,6 @@ class reply_consumer {
     client_options how_;
     client client_;
     consumer consumer_;
-    bool is_connected_ = false;
-    bool reports_outages_ = false;
     bool is_closing_ = false;
 };
 
