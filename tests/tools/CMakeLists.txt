@@ -100,8 +100,8 @@ function(add_worker_tests tier)
 endfunction()
 add_worker_tests(default broker commands ending failed faults limits output results retry
     service stay_open supply)
-add_worker_tests(extra delay health log pairs policies result_faults rights scheduling status
-    steering stop_matrix topology)
+add_worker_tests(extra delay health log pairs policies result_faults rights scheduling slow_disk
+    status steering stop_matrix topology)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

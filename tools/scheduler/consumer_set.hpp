@@ -48,6 +48,7 @@ class consumer_set {
     bool is_quiet(const capacity& room) const;
     /// True if a single active consumer is full, and the next plan() could cancel it.
     bool may_hand_over() const;
+    bool is_full(std::size_t consumer) const { return consumers_[consumer].is_full(); }
     bool are_all_idle() const;
     std::size_t size() const { return consumers_.size(); }
 

@@ -129,6 +129,10 @@ class scheduler {
     bool is_count_reached() const { return task_limit() == 0; }
     bool awaits_confirm(std::uint64_t number) const { return outbox_.awaits(number); }
     bool awaits_any_confirm() const { return outbox_.awaits_any(); }
+    /// True while the scheduler waits for a prefetching consumer to use up its credit.
+    bool awaits_deliveries(std::size_t consumer) const {
+        return quiet_due_at_ != never && now_ < quiet_due_at_ && !consumers_.is_full(consumer);
+    }
     bool has_leases() const { return !leases_.is_empty(); }
     std::size_t busy_count() const { return slots_.busy_count(); }
     /// Grows with every task that starts or is delayed.

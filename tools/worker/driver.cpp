@@ -108,7 +108,9 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
             },
         .on_failed = std::bind_front(&driver::on_consumer_failed, this, from),
         .on_unsubscribed =
-            [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); }};
+            [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); },
+        .awaits_deliveries =
+            [this, number = request.consumer] { return scheduler_.awaits_deliveries(number); }};
     return consumers_
         .try_emplace(request.consumer, strand_, over_.tasks, queues_[request.queue], from, sink_,
                      options_.when_cancelled, report)

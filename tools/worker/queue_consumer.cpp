@@ -38,10 +38,14 @@ asio::awaitable<bool> is_empty_for(consumer on, std::string queue) {
 } // namespace
 
 /// While the queue has messages, one of them is on its way here. When it has none, that may still
-/// be true of its last one, but the next answer comes after that delivery.
-asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted) {
+/// be true of its last one, but the next answer comes after that delivery. A quorum queue answers
+/// the checks from memory, while its deliveries can wait for a slow disk.
+asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted,
+                                  std::function<bool()> expects_more) {
     int empty_count = 0;
-    for (int left = quiet_check_count_max; left > 0 && empty_count < 2 && wanted(); --left) {
+    for (int count = 0; empty_count < 2 && wanted(); ++count) {
+        if (count >= quiet_check_count_max && (!expects_more || !expects_more()))
+            break;
         try {
             const bool is_empty = co_await is_empty_for(on, queue);
             empty_count = is_empty ? empty_count + 1 : 0;
@@ -200,7 +204,7 @@ void queue_consumer::cancel(bool awaits_quiet) {
 
 asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation) {
     const std::function<bool()> is_current = [&] { return is_open() && generation == generation_; };
-    co_await await_quiet(consumer_, queue_.name, is_current);
+    co_await await_quiet(consumer_, queue_.name, is_current, report_.awaits_deliveries);
     if (is_current())
         send_cancel();
 }

@@ -20,8 +20,9 @@ namespace taskwire::tools::worker {
 asio::awaitable<consumer> open_consumer(client on, work_queue& queue, consumer_options options);
 
 /// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. Gives
-/// up after a number of checks, or when it is no longer `wanted`.
-asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted);
+/// up when it is no longer `wanted`, or after a number of checks unless `expects_more`.
+asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted,
+                                  std::function<bool()> expects_more = {});
 
 /// One of the scheduler's consumers. From `subscribe` to `cancel` it keeps a consumer on the
 /// broker, and starts a new one on a new channel after each interruption.
@@ -38,6 +39,8 @@ class queue_consumer {
         /// It cannot go on; the error is 404 if the queue was deleted. on_unsubscribed follows.
         std::function<void(const error&)> on_failed;
         std::function<void()> on_unsubscribed;
+        /// See scheduler::awaits_deliveries.
+        std::function<bool()> awaits_deliveries;
     };
 
     queue_consumer(const strand& executor, const client& on, work_queue& queue,
