@@ -344,7 +344,8 @@ outcome run(std::uint64_t seed, bool tracing) {
 std::span<const regression> regressions() {
     static constexpr std::array found{
         regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
-        regression{2073555003387302, "a postponed task whose ack was held back counted as held"}};
+        regression{2073555003387302, "a postponed task whose ack was held back counted as held"},
+        regression{75902763616557, "a channel closed while the ack of a leased task waited"}};
     return found;
 }
 
