@@ -59,11 +59,11 @@ struct worker_options {
     std::optional<std::uint64_t> child_task_count_max;
     std::optional<std::uint64_t> child_size_max; // resident bytes
 
-    bool reads_fields = false;
-    bool replies = false;
-    std::string next_queue; // of --then; "" if there is none
-    chain_format next_format = chain_format::lines;
     std::uint64_t output_size_max = std::uint64_t{16} << 20U; // RabbitMQ 4's max_message_size
+    std::string next_queue;                                   // of --then; "" if there is none
+    chain_format next_format = chain_format::lines;
+    bool replies = false;
+    bool reads_fields = false;
 
     bool exit_when_empty = false;
     std::optional<std::chrono::milliseconds> exit_when_idle;
@@ -74,15 +74,15 @@ struct worker_options {
 
     bool is_strict = false;
     scheduling::rate_limit rate;
-    std::optional<std::uint16_t> batch_size;
     std::chrono::milliseconds batch_wait{200};
+    std::optional<std::uint16_t> batch_size;
 
     output_mode printing = output_mode::automatic;
     std::uint64_t group_size_max = std::uint64_t{16} << 20U;
     bool logs_json = false;
     bool writes_json = false; // --jsonl
-    std::optional<health::address> health_address;
     bool skips_roll_call = false;
+    std::optional<health::address> health_address;
     std::chrono::milliseconds stall_time{30'000};
 
     char terminator() const { return null_terminated ? '\0' : '\n'; }
