@@ -51,6 +51,9 @@ class connection_watch {
     void on_queue_back(const std::string& queue = {});
     bool awaits_queue(const std::string& queue) const { return away_since_.contains(queue); }
 
+    /// Waits while there is no connection. Returns false if the client has ended instead.
+    asio::awaitable<bool> reconnected();
+
     /// Runs `prepare`, and repeats it if the connection was lost meanwhile and is back, or while
     /// the queue is away. So `prepare` must be safe to repeat.
     /// *Errors*: throws what `prepare` throws, unless that has passed.
@@ -67,7 +70,6 @@ class connection_watch {
     void on(const client_event::completed& event);
     std::string explain_bindings(std::span<const client_event::recovered::failure> refusals) const;
     void give_up_binding(const std::string& problem);
-    asio::awaitable<bool> reconnected();
     std::string explain(const close_reason& why) const;
     std::string for_how_long() const;
 

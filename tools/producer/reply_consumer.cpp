@@ -66,6 +66,7 @@ asio::awaitable<std::optional<advice>> reply_consumer::open() {
 
 /// Throws while the queue is unavailable; open_consumer() alone would wait for it.
 asio::awaitable<void> reply_consumer::subscribe_again() {
+    co_await watch_.reconnected(); // if the client has ended instead, the request says why
     co_await read_counts(client_, queue_.name());
     consumer_ = co_await client_.open_consumer(queue_.name(), reply_options);
 }
