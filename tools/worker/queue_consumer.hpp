@@ -19,8 +19,8 @@ namespace taskwire::tools::worker {
 /// *Errors*: throws taskwire::error.
 asio::awaitable<consumer> open_consumer(client on, work_queue& queue, consumer_options options);
 
-/// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. Gives
-/// up when it is no longer `wanted`, or after a number of checks unless `expects_more`.
+/// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. It
+/// checks the queue only while `wanted` is true, and beyond 50 checks only while `expects_more` is.
 asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted,
                                   std::function<bool()> expects_more = {});
 
