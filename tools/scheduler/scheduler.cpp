@@ -67,6 +67,8 @@ bool scheduler::gathers_settlements() {
         (options_.prefetch - options_.slot_count * options_.batch_size) / 2;
     if (settlements_.empty() || settlements_.size() >= count_max || drain_.is_on)
         return false;
+    if (settlements_.back().reports_received) // a lease or a returned task awaits the answer
+        return false;
     settlements_due_at_ = std::min(settlements_due_at_, now_ + gathering_time_max);
     return !actions_.is_due(settlements_due_at_, now_);
 }

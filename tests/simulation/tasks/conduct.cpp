@@ -43,8 +43,7 @@ void conduct::on_loss(const std::optional<origin>& channel) {
             continue;
         each.is_open = false;
         const bool is_unwanted = options_.kills_on_loss || !book_.plan(each.what.task).has_id;
-        each.must_end =
-            each.slot && !each.is_leased && (channel || (is_unwanted && !each.is_deleted));
+        each.must_end = each.slot && (channel || (is_unwanted && !each.is_deleted));
     }
 }
 
@@ -191,9 +190,6 @@ void conduct::see(const tools::scheduling::task_event& event) {
     const bool is_crash = event.error.starts_with("crash");
     if (event.kind == kind::dropped && is_crash)
         used_at_ = time_.now();
-    if (event.kind == kind::lease_held)
-        for (auto& [which, each] : hand_)
-            each.is_leased |= each.slot && std::to_string(each.what.task) == event.task_id;
     if (event.kind == kind::over && !is_finished(event.end.outcome) && !event.task_id.empty()) {
         const auto task = static_cast<std::uint32_t>(std::stoul(event.task_id));
         if (book_.plan(task).wants_reply || book_.plan(task).chained_count > 0)

@@ -76,7 +76,6 @@ class conduct {
         bool is_counted = false;              ///< for --max-tasks
         bool is_deleted = false;              ///< its queue
         bool must_end = false;
-        bool is_leased = false; ///< its acknowledgement is decided, but may be held back
         bool is_terminated = false;
         bool has_copy = false;
         bool lacks_retry_queue = false;
