@@ -5,6 +5,7 @@ import hashlib
 import os
 import queue
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -18,6 +19,7 @@ LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 PATIENCE_S = 90     # for anything to come back
 ALL_S = 1200 if LONG else 150  # for all tasks to be done
 PENDING_MAX = 1000  # fed to a producer and not yet confirmed
+BROKER_TROUBLE = re.compile(r"terminating|exception (error|exit):|alarm set")  # in its log
 
 
 def until(condition, what, tick=lambda: time.sleep(0.01), patience_s=PATIENCE_S):
@@ -92,6 +94,18 @@ class Broker:
         if done.returncode != 0:
             raise AssertionError(f"broker.sh {command}: {done.stderr}")
         return done.stdout
+
+    @contextlib.contextmanager
+    def described_on_failure(self):
+        """Prints the broker's crashes and queues, which show whether a stall is the broker's or ours."""
+        try:
+            yield
+        except AssertionError:
+            with open(os.path.join(self.folder, "node.log"), encoding="utf-8", errors="replace") as log:
+                sys.stderr.writelines(filter(BROKER_TROUBLE.search, log))
+            print(self.do("ctl", "--timeout", "30", "list_queues", "name", "state", "messages_ready",
+                          "messages_unacknowledged", "consumers"), file=sys.stderr)
+            raise
 
     def pid(self):
         with open(os.path.join(self.folder, "node.pid"), encoding="ascii") as file:

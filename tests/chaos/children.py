@@ -4,7 +4,8 @@
 Usage: children.py TASKWIRE BROKER_SH [TASKS]
 
 The ledger is a file to which the handler appends each task before it answers. One worker is never
-killed, so that its memory can be watched.
+killed, so that its memory can be watched. The test runs on a classic and on a quorum queue. Under the
+quorum queue the broker is restarted instead of killed; README.md gives the reason.
 """
 import os
 import pathlib
@@ -30,18 +31,28 @@ GROWTH_MAX_KB = 2048
 
 
 class Chaos:
-    def __init__(self, taskwire, broker, ledger, roll):
-        self.command = [taskwire, "worker", "-qu", broker.url, "--stay-open", "-j", "2", "--prefetch", "64",
-                        "--retry", "100ms*", "--max-crashes", "20", "tasks", sys.executable, "-Sc", HANDLER, ledger]
+    def __init__(self, taskwire, broker, queue_type, ledger, roll):
+        self.command = [taskwire, "worker", "-u", broker.url, "--queue-type", queue_type, "--stay-open", "-j", "2",
+                        "--prefetch", "64", "--retry", "100ms*", "--max-crashes", "20", queue_type,
+                        sys.executable, "-Sc", HANDLER, ledger]
         self.broker, self.roll = broker, roll
+        self.outage = "kill" if queue_type == "classic" else "stop"
         self.workers = [self.start() for _ in range(3)]
         self.kills = {"children": 0, "workers": 0, "broker": 0}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for each in self.workers:
+            each.kill()
+            each.wait()
 
     def start(self):
         return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *self.command], stdin=subprocess.DEVNULL)
 
-    def kill_broker(self):
-        self.broker.do("kill")
+    def interrupt_broker(self):
+        self.broker.do(self.outage)
         self.broker.do("resume")
         self.kills["broker"] += 1
 
@@ -63,35 +74,37 @@ class Chaos:
                 pass
 
 
-def main(taskwire, broker_sh, *more):
-    count = count_of(more, 30_000, 100_000)
+def run(taskwire, broker, queue_type, ledger, count, roll):
+    """The queue is named after its type."""
     tasks = [f"{number:0{LINE_SIZE - 1}}" for number in range(count)]
-    with tempfile.TemporaryDirectory() as folder:
-        ledger = pathlib.Path(folder, "ledger")
-        ledger.touch()
-        broker = Broker(broker_sh, os.path.join(folder, "broker"))
-        chaos = None
-        try:
-            subprocess.run([taskwire, "producer", "-u", broker.url, "--create", "tasks"], input="\n".join(tasks),
-                           text=True, check=True)
-            chaos = Chaos(taskwire, broker, ledger, seeded()[1])
-            sizes_kb = []
-            for kill in range(1, KILL_COUNT + 1):
-                until(lambda: ledger.stat().st_size >= LINE_SIZE * count * kill / (KILL_COUNT + 1), "progress")
-                sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
-                chaos.kill_broker() if kill in BROKER_KILLS else chaos.kill_process()
-            until(lambda: set(ledger.read_text().split()) == set(tasks), "all tasks", lambda: time.sleep(0.2), ALL_S)
+    ledger.write_text("")
+    subprocess.run([taskwire, "producer", "-u", broker.url, "--create", "--queue-type", queue_type, queue_type],
+                   input="\n".join(tasks), text=True, check=True)
+    sizes_kb = []
+    with Chaos(taskwire, broker, queue_type, ledger, roll) as chaos, broker.described_on_failure():
+        for kill in range(1, KILL_COUNT + 1):
+            until(lambda: ledger.stat().st_size >= LINE_SIZE * count * kill / (KILL_COUNT + 1),
+                  f"progress before kill {kill}")
             sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
+            chaos.interrupt_broker() if kill in BROKER_KILLS else chaos.kill_process()
+        until(lambda: set(ledger.read_text().split()) == set(tasks), "all tasks", lambda: time.sleep(0.2), ALL_S)
+        sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
+    settled_kb = sizes_kb[KILL_COUNT // 2]
+    print(f"{queue_type}: {count} tasks, none lost, {ledger.stat().st_size // LINE_SIZE - count} ran again; "
+          f"interrupted: {chaos.kills}; "
+          f"the worker's memory after 10%, 50% and 100%: {sizes_kb[3]}, {settled_kb} and {sizes_kb[-1]} kB", flush=True)
+    assert os.environ.get("TASKWIRE_SANITIZE") or sizes_kb[-1] - settled_kb < GROWTH_MAX_KB, "the worker grows"
+
+
+def main(taskwire, broker_sh, *more):
+    count, roll = count_of(more, 30_000, 100_000), seeded()[1]
+    with tempfile.TemporaryDirectory() as folder:
+        broker = Broker(broker_sh, os.path.join(folder, "broker"))
+        try:
+            for queue_type in ("classic", "quorum"):
+                run(taskwire, broker, queue_type, pathlib.Path(folder, "ledger"), count, roll)
         finally:
-            for each in chaos.workers if chaos else []:
-                each.kill()
-                each.wait()
             broker.do("stop")
-        settled_kb = sizes_kb[KILL_COUNT // 2]
-        print(f"{count} tasks, none lost, {ledger.stat().st_size // LINE_SIZE - count} ran again; "
-              f"killed: {chaos.kills}; "
-              f"the worker's memory after 10%, 50% and 100%: {sizes_kb[3]}, {settled_kb} and {sizes_kb[-1]} kB")
-        assert os.environ.get("TASKWIRE_SANITIZE") or sizes_kb[-1] - settled_kb < GROWTH_MAX_KB, "the worker grows"
 
 
 if __name__ == "__main__":

@@ -98,8 +98,9 @@ def main(taskwire, broker_sh, *more):
         broker = Broker(broker_sh, os.path.join(folder, "broker"))
         try:
             tasks.write_text("".join(f"{number}\n" for number in range(1, count + 1)))
-            wait_in_order(taskwire, broker, tasks, output, roll)
-            chain(taskwire, broker, tasks, output, roll)
+            with broker.described_on_failure():
+                wait_in_order(taskwire, broker, tasks, output, roll)
+                chain(taskwire, broker, tasks, output, roll)
         finally:
             broker.do("stop")
 
