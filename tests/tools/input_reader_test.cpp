@@ -125,6 +125,14 @@ TEST_CASE("a damaged row does not decide the separator") {
     CHECK(read_csv("a.jpg,10\nb.jpg,20\n").warnings.starts_with("line 1 is taken as the header"));
 }
 
+TEST_CASE("a comment that fits the table is not taken as the header silently") {
+    const std::string text = "# exported, by hand\npath,kind\nsea,photo\n";
+    CHECK(read_csv(text).warnings.ends_with("if it is a comment, give --header-line\n"));
+    CHECK(read_csv(text, {.header_line = 2}).mentions(R"({"path":"sea","kind":"photo"})"));
+    CHECK(read_csv(text, {.header_line = 1}).warnings.empty());
+    CHECK(read_csv("#,path\n1,sea\n").warnings.empty());
+}
+
 TEST_CASE("rows that were read before a stop are not held back") {
     input_reader reader({.format = input_format::csv});
     CHECK(reader.read("a,b\n1,2\n3,", more_input::expected).records.empty());

@@ -172,16 +172,28 @@ class layout_finder {
         if (options_.columns.empty()) {
             name_columns(header);
             check_unnamed_columns(sample, index);
-            if (!options_.header_line && has_number(header)) {
-                layout_.warnings.push_back(
-                    fmt::format("line {} is taken as the header, although it has a number; if it "
-                                "is a task, give --no-header, and if it is a title, --header-line",
-                                header.line));
-            }
+            if (!options_.header_line)
+                warn_of_doubtful_header(header);
         } else if (!options_.header_line) {
             layout_.warnings.push_back(fmt::format("--columns replaces the header in line {}; if "
                                                    "that line is a task, give --no-header",
                                                    header.line));
+        }
+    }
+
+    void warn_of_doubtful_header(const sample_row& header) {
+        // A `#` alone is a usual name for a column of row numbers.
+        if (const std::string_view first = trimmed(header.cells.front());
+            first.starts_with('#') && first != "#") {
+            layout_.warnings.push_back(
+                fmt::format("line {} is taken as the header, although it starts with '#'; if it "
+                            "is a comment, give --header-line",
+                            header.line));
+        } else if (has_number(header)) {
+            layout_.warnings.push_back(
+                fmt::format("line {} is taken as the header, although it has a number; if it is a "
+                            "task, give --no-header, and if it is a title, --header-line",
+                            header.line));
         }
     }
 
