@@ -59,6 +59,17 @@ void warn_of_unread_fields(worker_options& options) {
             "the command seems to use fields of the body, which need --fields before COMMAND");
 }
 
+/// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
+void warn_of_misplaced_option(worker_options& options, std::string_view name) {
+    const auto is_option = [name](std::string_view argument) {
+        return argument.substr(0, argument.find('=')) == name;
+    };
+    if (std::ranges::any_of(options.command, is_option))
+        options.shared.warnings.push_back(fmt::format(
+            "{} is passed to the command; if it is meant for the worker, put it before COMMAND",
+            name));
+}
+
 } // namespace
 
 option_group result_options(worker_options& out) {
@@ -90,6 +101,10 @@ void check_result_options(const command_line& line, worker_options& options) {
     if (!options.reads_fields && !options.stays_open)
         warn_of_unread_fields(options);
     const bool chains = !options.next_queue.empty();
+    if (!chains)
+        warn_of_misplaced_option(options, "--then");
+    if (!options.replies)
+        warn_of_misplaced_option(options, "--reply");
     if (!chains && line.typed.contains("--then-format"))
         throw usage_error("--then-format needs --then");
     if (!chains && !options.replies && line.typed.contains("--max-output"))
