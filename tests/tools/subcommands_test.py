@@ -60,6 +60,8 @@ class Names(unittest.TestCase):
                          "taskwire-worker: QUEUE is missing\n  see 'taskwire-worker failed --help'\n")
         self.assertIn("\n  taskwire producer mails x\n", run("send", "mails", "x", expect=64))
         self.assertIn("\n  taskwire worker --jobs 4 mails\n", run("worker", "--concurrency", "4", "mails", expect=64))
+        self.assertIn("did you mean --wait-timeout?", run("producer", "--wait", "--timeout", "5s", "mails", expect=64))
+        self.assertIn("did you mean --records?", run("producer", "--json", "mails", expect=64))
         self.assertIn("give the queue as an argument", run("producer", "--queue", "mails", "x", expect=64))
         self.assertIn("--create takes no value other than true or false", run("producer", "--create=x", expect=64))
         self.assertIn("put --shell before it", run("worker", "mails", "echo hi", expect=78))

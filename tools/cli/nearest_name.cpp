@@ -12,9 +12,17 @@ constexpr std::size_t beginning_size_min = 3;
 
 /// What other tools call our subcommands, actions and options.
 constexpr std::pair<std::string_view, std::string_view> synonyms[] = {
-    {"publish", "producer"}, {"send", "producer"},    {"consume", "worker"},
-    {"list", "ls"},          {"delete", "rm"},        {"remove", "rm"},
-    {"retries", "retry"},    {"concurrency", "jobs"}, {"exit-on-empty", "exit-when-empty"}};
+    {"publish", "producer"},
+    {"send", "producer"},
+    {"consume", "worker"},
+    {"list", "ls"},
+    {"delete", "rm"},
+    {"remove", "rm"},
+    {"retries", "retry"},
+    {"concurrency", "jobs"},
+    {"exit-on-empty", "exit-when-empty"},
+    {"timeout", "wait-timeout"},
+    {"json", "records"}};
 
 /// How many letters must be inserted, deleted, replaced, or exchanged with the next one.
 /// Source: optimal string alignment distance.
