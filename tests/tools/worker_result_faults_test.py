@@ -19,7 +19,8 @@ class Faults(ResultCase):
         self.publish(b"fine", reply_to=replies)
         self.work("--reply", "--exit-when-empty", self.queue, "cat", expect=1)
         self.assertEqual(self.bodies(replies), ["fine"])
-        self.assertEqual(self.error_of_failed(), "unfit as a result: the broker refused the reply")
+        self.assertEqual(self.error_of_failed(), "unfit as a result: the broker refused the reply; "
+                         "it may exceed max_message_size, or its queue may be full")
 
     def test_a_malformed_direct_reply_to_does_not_block_the_slot(self):
         """It ends as failed or as done, depending on the broker's version."""

@@ -138,11 +138,14 @@ void scheduler::publish_results(task& which, state::completing& attempt, outbox:
 void scheduler::on_result_refused(task& which, state::completing& attempt,
                                   outbox::deadlines until) {
     if (attempt.end.outcome == task_outcome::done) {
+        const char* const refused =
+            attempt.has_replied
+                ? "the reply; it may exceed max_message_size, or its queue may be full"
+                : "a task for the next queue; it may exceed max_message_size";
         return fail(which,
                     {.status = run_status::failed,
                      .wall_time = attempt.end.wall_time,
-                     .error = std::string("unfit as a result: the broker refused ") +
-                              (attempt.has_replied ? "the reply" : "a task for the next queue"),
+                     .error = std::string("unfit as a result: the broker refused ") + refused,
                      .stderr_tail = attempt.result.stderr_tail,
                      .may_succeed = false});
     }
