@@ -566,6 +566,16 @@ class BrokerUnderStrain(OwnBrokerCase, FailedCase):
         self.assertEqual(len(self.listed("--limit", "0")), 199)
         self.assertEqual((self.count(), self.count(self.failed)), (0, 199))
 
+    def test_the_check_for_an_alarm_gets_no_answer_that_could_overtake_the_report(self):
+        returned = ("lists:sum([maps:get(messages_unroutable_returned_total, Each, 0) "
+                    "|| Each <- maps:values(rabbit_global_counters:overview())])")
+        self.declare_failed()
+        self.publish_failed(1)
+        with self.alarm():
+            self.node.call(f"persistent_term:put(returned, {returned}).")
+            self.run_failed("retry", "all", expect=75)
+            self.node.call(f"0 = {returned} - persistent_term:get(returned).")
+
     def test_an_alarm_during_a_run_is_reported_and_a_signal_ends_the_wait(self):
         self.declare_failed()
         self.fill_failed(3000, 16)

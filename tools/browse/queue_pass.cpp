@@ -57,6 +57,8 @@ void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
 
 /// The broker reports an alarm only to a connection that publishes, and stores what that has sent
 /// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
+/// It needs a body: the broker blocks after the content header, so an empty message is still
+/// routed, and its return can overtake the report.
 asio::awaitable<std::optional<std::string>> queue_pass::find_alarm() {
     if (reader_->seems_empty())
         co_return std::nullopt;
@@ -67,7 +69,7 @@ asio::awaitable<std::optional<std::string>> queue_pass::find_alarm() {
     }
     const auto is_returned = std::make_shared<bool>(false);
     is_probing_ = true;
-    copies_.publish("", {}, "", [this, is_returned](const publish_outcome& outcome) {
+    copies_.publish("", {}, "?", [this, is_returned](const publish_outcome& outcome) {
         *is_returned = outcome.what() == publish_outcome::kind::returned;
         is_probing_ = false;
         probe_changed_.now();
