@@ -4,8 +4,7 @@
 Usage: children.py TASKWIRE BROKER_SH [TASKS]
 
 The ledger is a file to which the handler appends each task before it answers. One worker is never
-killed, so that its memory can be watched. The test runs on a classic and on a quorum queue. Under the
-quorum queue the broker is restarted instead of killed; README.md gives the reason.
+killed, so that its memory can be watched. The test runs on a classic and on a quorum queue.
 """
 import os
 import pathlib
@@ -36,7 +35,6 @@ class Chaos:
                         "--prefetch", "64", "--retry", "100ms*", "--max-crashes", "20", queue_type,
                         sys.executable, "-Sc", HANDLER, ledger]
         self.broker, self.roll = broker, roll
-        self.outage = "kill" if queue_type == "classic" else "stop"
         self.workers = [self.start() for _ in range(3)]
         self.kills = {"children": 0, "workers": 0, "broker": 0}
 
@@ -51,8 +49,8 @@ class Chaos:
     def start(self):
         return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *self.command], stdin=subprocess.DEVNULL)
 
-    def interrupt_broker(self):
-        self.broker.do(self.outage)
+    def kill_broker(self):
+        self.broker.do("kill")
         self.broker.do("resume")
         self.kills["broker"] += 1
 
@@ -86,12 +84,12 @@ def run(taskwire, broker, queue_type, ledger, count, roll):
             until(lambda: ledger.stat().st_size >= LINE_SIZE * count * kill / (KILL_COUNT + 1),
                   f"progress before kill {kill}")
             sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
-            chaos.interrupt_broker() if kill in BROKER_KILLS else chaos.kill_process()
+            chaos.kill_broker() if kill in BROKER_KILLS else chaos.kill_process()
         until(lambda: set(ledger.read_text().split()) == set(tasks), "all tasks", lambda: time.sleep(0.2), ALL_S)
         sizes_kb.append(figures(chaos.workers[0].pid)["rss_kb"])
     settled_kb = sizes_kb[KILL_COUNT // 2]
     print(f"{queue_type}: {count} tasks, none lost, {ledger.stat().st_size // LINE_SIZE - count} ran again; "
-          f"interrupted: {chaos.kills}; "
+          f"killed: {chaos.kills}; "
           f"the worker's memory after 10%, 50% and 100%: {sizes_kb[3]}, {settled_kb} and {sizes_kb[-1]} kB", flush=True)
     assert os.environ.get("TASKWIRE_SANITIZE") or sizes_kb[-1] - settled_kb < GROWTH_MAX_KB, "the worker grows"
 
