@@ -98,7 +98,7 @@ function(add_worker_tests tier)
             ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
     endforeach()
 endfunction()
-add_worker_tests(default broker commands ending failed faults limits output results retry
+add_worker_tests(default broker commands ending failed faults limits move output results retry
     service stay_open supply)
 add_worker_tests(extra delay health log pairs policies result_faults rights scheduling slow_disk
     status steering stop_matrix topology)

@@ -432,6 +432,16 @@ class Retrying(FailedCase):
         self.assertIn(f"queue '{self.queue}' does not exist", err)
         self.until_count(3, self.failed)
 
+    def test_a_full_queue_keeps_them(self):
+        self.declare_failed()
+        self.publish_failed(3)
+        self.channel.queue_delete(self.queue)
+        self.channel.queue_declare(self.queue, durable=True,
+                                   arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
+        self.run_failed("retry", "all", expect=75)
+        self.until_count(2, self.failed)
+        self.assertEqual(self.count(), 1)
+
     def test_a_beginning_must_fit_one_id(self):
         self.declare_failed()
         self.publish_failed(12)

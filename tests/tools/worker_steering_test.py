@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire pause, resume, peek, move and purge, and the summary of taskwire failed.
+"""taskwire pause, resume, peek and purge, and the summary of taskwire failed.
 
 Usage: worker_steering_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -119,42 +119,6 @@ class Peek(AdminCase):
         self.assertRegex(out, r"^ID .*\nm .*two\n$")
         self.assertNotIn("\x1b", out)
         self.assertIn("1 of 1", err)
-
-
-class Move(AdminCase):
-    def setUp(self):
-        super().setUp()
-        self.target = self.queue + "-target"
-        self.addCleanup(self.channel.queue_delete, self.target)
-
-    def test_all_properties_stay(self):
-        properties = {"content_type": "a/b", "content_encoding": "x", "delivery_mode": 1, "priority": 3,
-                      "correlation_id": "c", "reply_to": "r", "expiration": "3600000", "message_id": "m",
-                      "timestamp": 5, "type": "t", "user_id": "guest", "app_id": "app",
-                      "headers": {"task-attempt": 2, "nested": {"list": [1, b"\xff"]}}}
-        self.given(b"\0\xff", b"stays", **properties)
-        self.channel.queue_declare(self.target, durable=True)
-        self.assertIn("1 moved", self.taskwire("move", "-n", "1", self.queue, self.target)[1])
-        _, moved, body = self.take(self.target)
-        del moved.headers["taskwire-sequence"]
-        self.assertEqual(({name: getattr(moved, name) for name in properties}, body), (properties, b"\0\xff"))
-        self.assertFalse(self.take()[0].redelivered)
-
-    def test_it_ends_with_the_tasks_that_were_there_at_its_start(self):
-        self.produce(*"abc")
-        self.assertIn("3 moved", self.taskwire("move", "--to-url", self.broker, self.queue, self.queue)[1])
-        self.assertEqual(self.bodies(), list("abc"))
-
-    def test_a_missing_or_full_target_loses_nothing(self):
-        numbers = [str(each) for each in range(300)]
-        self.produce(*numbers)
-        self.assertIn("does not exist", self.taskwire("move", self.queue, self.target, expect=78)[1])
-        self.assertEqual(self.count(), 300)
-        self.channel.queue_declare(self.target, durable=True,
-                                   arguments={"x-max-length": 100, "x-overflow": "reject-publish"})
-        self.assertIn("may be full", self.taskwire("move", self.queue, self.target, expect=75)[1])
-        self.until_count(200)
-        self.assertEqual(sorted(self.bodies() + self.bodies(self.target), key=int), numbers)
 
 
 class Purge(AdminCase):
