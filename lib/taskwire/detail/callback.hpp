@@ -2,7 +2,6 @@
 
 #include <concepts>
 #include <cstddef>
-#include <memory>
 #include <new>
 #include <type_traits>
 #include <utility>
@@ -41,9 +40,8 @@ class sized_callback {
             ::new (static_cast<void*>(place_)) target(std::forward<Function>(function));
             table_ = &inplace_table<target>;
         } else {
-            using boxed = std::unique_ptr<target>;
             ::new (static_cast<void*>(place_))
-                boxed(std::make_unique<target>(std::forward<Function>(function)));
+                target*(new target(std::forward<Function>(function)));
             table_ = &boxed_table<target>;
         }
     }
@@ -98,21 +96,14 @@ class sized_callback {
         [](void* self) noexcept { as<Target>(self).~Target(); },
     };
 
+    /// The place holds an owning pointer. A unique_ptr would add dozens of functions to compile for
+    /// each type of target.
     template <class Target>
     static constexpr callback_table<Args...> boxed_table{
         // NOLINTNEXTLINE(performance-unnecessary-value-param): a target may take it
-        [](void* self, Args... args) {
-            (*as<std::unique_ptr<Target>>(self))(std::forward<Args>(args)...);
-        },
-        [](void* from, void* to) noexcept {
-            using box = std::unique_ptr<Target>;
-            ::new (to) box(std::move(as<box>(from)));
-            as<box>(from).~box();
-        },
-        [](void* self) noexcept {
-            using box = std::unique_ptr<Target>;
-            as<box>(self).~box();
-        },
+        [](void* self, Args... args) { (*as<Target*>(self))(std::forward<Args>(args)...); },
+        [](void* from, void* to) noexcept { ::new (to) Target*(as<Target*>(from)); },
+        [](void* self) noexcept { delete as<Target*>(self); },
     };
 
     void take(sized_callback& other) noexcept {

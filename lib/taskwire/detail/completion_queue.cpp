@@ -28,6 +28,14 @@ bool is_same(const asio::any_io_executor& one, const strand& other) {
     return one.target_type() == typeid(strand) && *one.target<strand>() == other;
 }
 
+void dispatch_to(const strand& home, strand_call call) {
+    asio::dispatch(home, std::move(call));
+}
+
+void post_to(const strand& home, strand_call call) {
+    asio::post(home, std::move(call));
+}
+
 std::shared_ptr<completion_queue> completion_queue::on(const asio::any_io_executor& executor) {
     if (executor.target_type() == typeid(strand))
         return std::make_shared<completion_queue>(*executor.target<strand>());

@@ -25,6 +25,13 @@ time_point deadline_after(std::chrono::milliseconds time);
 /// Is the executor the strand itself?
 bool is_same(const asio::any_io_executor& one, const strand& other);
 
+/// Large enough for the start of an operation, which holds the operation's completion callback.
+using strand_call = sized_callback<384>;
+/// `asio::dispatch` and `asio::post`, compiled once. Asio's templates make some sixty functions for
+/// each type of handler, which every source that starts an operation would compile again.
+void dispatch_to(const strand& home, strand_call call);
+void post_to(const strand& home, strand_call call);
+
 class session;
 
 /// The next steps of a session that a `shared_loop` takes itself, for less than Asio would cost.

@@ -177,17 +177,16 @@ struct with_error {
     }
 };
 
-/// Registers the handler's cancellation slot: `core.cancel(operation)` will run on the strand.
-template <class Handler, class Core>
-operation_id connect_slot(const Handler& handler, const std::shared_ptr<Core>& core) {
-    auto slot = asio::get_associated_cancellation_slot(handler);
+/// Registers a handler's cancellation slot: `core.cancel(operation)` will run on the strand.
+template <class Slot, class Core>
+operation_id connect_slot(Slot slot, const std::shared_ptr<Core>& core) {
     if (!slot.is_connected())
         return 0;
     const auto operation = next_operation();
     slot.assign([weak = std::weak_ptr<Core>{core}, operation](asio::cancellation_type) {
         if (auto strong = weak.lock())
-            asio::post(strong->queue().get_strand(),
-                       [strong, operation] { strong->cancel(operation); });
+            post_to(strong->queue().get_strand(),
+                    [strong, operation] { strong->cancel(operation); });
     });
     return operation;
 }
@@ -196,7 +195,7 @@ operation_id connect_slot(const Handler& handler, const std::shared_ptr<Core>& c
 template <class Handler, class Core, class Start>
 void start_here(Handler handler, const std::shared_ptr<Core>& core, Start&& start) {
     auto& queue = core->queue();
-    const auto operation = connect_slot(handler, core);
+    const auto operation = connect_slot(asio::get_associated_cancellation_slot(handler), core);
     if (is_at_home(handler, queue.get_strand()))
         start(*core, operation, home_poster<Handler>{std::move(handler), queue});
     else
@@ -208,7 +207,7 @@ void start_here(Handler handler, const std::shared_ptr<Core>& core, Start&& star
 template <class Erased, template <class> class Wrap, class Handler, class Core, class Start>
 void launch(Handler handler, const std::shared_ptr<Core>& core, Start&& start) {
     auto& queue = core->queue();
-    const auto operation = connect_slot(handler, core);
+    const auto operation = connect_slot(asio::get_associated_cancellation_slot(handler), core);
     const bool at_home = is_at_home(handler, queue.get_strand());
     if (at_home && queue.on_strand())
         return start(*core, operation, Wrap<home_poster<Handler>>{{std::move(handler), queue}});
@@ -217,9 +216,9 @@ void launch(Handler handler, const std::shared_ptr<Core>& core, Start&& start) {
         done.emplace(Wrap<home_poster<Handler>>{{std::move(handler), queue}});
     else
         done.emplace(Wrap<away_poster<Handler>>{{std::move(handler), queue}});
-    asio::dispatch(queue.get_strand(),
-                   [core, operation, run = std::decay_t<Start>{std::forward<Start>(start)},
-                    done = std::move(done)]() mutable { run(*core, operation, std::move(done)); });
+    dispatch_to(queue.get_strand(),
+                [core, operation, run = std::decay_t<Start>{std::forward<Start>(start)},
+                 done = std::move(done)]() mutable { run(*core, operation, std::move(done)); });
 }
 
 template <class Error>
