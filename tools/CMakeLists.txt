@@ -34,6 +34,7 @@ function(taskwire_add_room folder)
     target_compile_options(taskwire_tools_${folder} PRIVATE
         $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
     set(archives ${archives} $<TARGET_FILE:taskwire_tools_${folder}> PARENT_SCOPE)
+    set(all_sources ${all_sources} ${room_SOURCES} PARENT_SCOPE)
 endfunction()
 
 # The tools' common libraries, each after those that it uses.
@@ -165,6 +166,17 @@ check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
 if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
     target_link_options(taskwire-cli PRIVATE ${own_runtime})
 endif()
+
+# The same program for quickstart.sh, from one translation unit. Most of the time to compile a folder
+# goes into templates that the other folders instantiate, too, so this takes a third of the time.
+add_executable(taskwire-quickstart EXCLUDE_FROM_ALL ${all_sources} program/main.cpp)
+set_target_properties(taskwire-quickstart PROPERTIES OUTPUT_NAME taskwire
+    RUNTIME_OUTPUT_DIRECTORY quickstart UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+target_include_directories(taskwire-quickstart PRIVATE .)
+target_include_directories(taskwire-quickstart SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
+target_compile_definitions(taskwire-quickstart PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
+target_link_libraries(taskwire-quickstart PRIVATE
+    taskwire::client taskwire_fmt nlohmann_json::nlohmann_json)
 
 # The manual pages and completions in share/ are committed, so that a cross build need not run this.
 if(TASKWIRE_BUILD_TESTS)

@@ -68,14 +68,14 @@ build_tools() {
     local build=$root/build/quickstart
     step build
     mkdir -p "$build"
-    # If a folder's sources compile as one, they read their headers once, which saves most of the
-    # time. Twenty tasks need no optimisation, which would take longer than they do.
+    # Sources that compile as one read their headers once, which saves most of the time. Twenty
+    # tasks need no optimisation, which would take longer than they do.
     quietly "$build/build.log" cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
-        '-DCMAKE_CXX_FLAGS_RELEASE=-O1 -DNDEBUG' \
+        '-DCMAKE_CXX_FLAGS_RELEASE=-O0 -DNDEBUG' -DTASKWIRE_SHARED_FMT=ON \
         -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF \
         -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0
-    quietly "$build/build.log" cmake --build "$build" --target taskwire-cli
-    tools=$build/tools
+    quietly "$build/build.log" cmake --build "$build" --target taskwire-quickstart
+    tools=$build/tools/quickstart
     step_done "taskwire in ${tools#"$root"/}"
 }
 

@@ -22,7 +22,7 @@ std::string without_padding(std::string text) {
 }
 
 /// CLI11's errors about the number of values begin with the option's name.
-std::string describe(const CLI::Error& fault, const command_table& table) {
+std::string describe_parse_error(const CLI::Error& fault, const command_table& table) {
     constexpr std::string_view bad_flag = "Could not convert: ";
     const std::string_view text = fault.what();
     if (text.starts_with(bad_flag))
@@ -126,7 +126,8 @@ class filler {
             }
             parser->run_callback();
         } catch (const CLI::Error& fault) {
-            throw usage_error(fmt::format("{}: {}", given.back().place, describe(fault, table_)));
+            throw usage_error(
+                fmt::format("{}: {}", given.back().place, describe_parse_error(fault, table_)));
         }
     }
 
@@ -241,7 +242,7 @@ command_line parse_command_line(const command_table& table,
     try {
         app.parse(pad_empty_values({arguments.rbegin(), arguments.rend()}));
     } catch (const CLI::Error& fault) {
-        error = describe(fault, table);
+        error = describe_parse_error(fault, table);
     }
     if (auto answer = answer_of(app, table, arguments))
         return {std::move(answer)};

@@ -18,7 +18,7 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-json to_json(array_view values) {
+json array_to_json(array_view values) {
     json list = json::array();
     for (const auto& value : values)
         list.push_back(tools::to_json(value));
@@ -85,7 +85,7 @@ json to_json(const field_value& value) {
     if (const auto fields = value.as_table())
         return to_json(*fields);
     if (const auto values = value.as_array())
-        return to_json(*values);
+        return array_to_json(*values);
     return nullptr;
 }
 
