@@ -33,8 +33,3 @@ foreach(folder IN LISTS folders)
         add_subdirectory(${folder})
     endblock()
 endforeach()
-
-option(TASKWIRE_PRECOMPILE "Precompile the headers that the tools and the tests share" OFF)
-if(TASKWIRE_PRECOMPILE)
-    include(precompile.cmake)
-endif()

@@ -1,11 +1,18 @@
-# How a test is registered. README.md describes the tiers.
+# How a test is registered. README.md describes the tiers and groups.
 include(${CMAKE_CURRENT_LIST_DIR}/schedule.cmake)
 
-# Each target builds the programs that the tests of its tier run.
-foreach(tier IN ITEMS fast default extra)
-    add_custom_target(tests-${tier})
+# Debian 12's own RabbitMQ, and the versions that broker/CMakeLists.txt installs.
+set(system_version 3.10)
+set(intermediate_versions 3.13 4.0 4.2)
+set(newest_version 4.3)
+
+# A test's label is its tier, or in the extra tier its group. The target tests-LABEL builds the
+# programs that those tests run.
+set(version_groups ${system_version} ${intermediate_versions} ${newest_version})
+list(TRANSFORM version_groups PREPEND rabbitmq-)
+foreach(label IN ITEMS fast default core chaos fuzz release ${version_groups})
+    add_custom_target(tests-${label})
 endforeach()
-add_dependencies(tests-default tests-fast)
 
 # Words for the tests' commands.
 set(python /usr/bin/python3) # Debian's: it finds python3-pika
@@ -15,26 +22,76 @@ foreach(subcommand IN ITEMS producer worker bench)
 endforeach()
 set(broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/broker.sh)
 set(on_broker_sh ${CMAKE_CURRENT_LIST_DIR}/support/on_broker.sh)
+set(on_version_sh ${CMAKE_CURRENT_LIST_DIR}/broker/on_version.sh)
 set(with_url ${on_broker_sh} url)
 set(broker_dir ${CMAKE_BINARY_DIR}/broker)
+set(rabbitmq_roots ${CMAKE_BINARY_DIR}/rabbitmq)
 set(certificates_dir ${CMAKE_BINARY_DIR}/certificates)
 
 # taskwire_add_test(NAME fast|default|extra [OPTION...] COMMAND WORD... [OPTION...])
 #
 #   BROKER                     uses the shared RabbitMQ in ${broker_dir}; implies CERTIFICATES
+#   OWN_BROKER                 starts brokers of its own
+#   EVERY_VERSION              also runs on the intermediate RabbitMQ versions
+#   EVERY_VERSION_IF_LONG      the same, but only in the long form
+#   GROUP chaos|fuzz|release   its group in the extra tier; a test of another tier runs there, too
 #   CERTIFICATES               uses the certificates in ${certificates_dir}
 #   PROGRAMS TARGET...         what it runs besides the targets that its command names
 #   ENVIRONMENT NAME=VALUE...
 #   PROPERTIES NAME VALUE...   further properties for ctest
+#
+# A test with a broker is repeated on the newest version, as NAME@VERSION, unless it belongs to its
+# GROUP alone.
 function(taskwire_add_test name tier)
-    cmake_parse_arguments(PARSE_ARGV 2 test "BROKER;CERTIFICATES" ""
+    cmake_parse_arguments(PARSE_ARGV 2 test
+        "BROKER;OWN_BROKER;EVERY_VERSION;EVERY_VERSION_IF_LONG;CERTIFICATES" GROUP
         "COMMAND;PROGRAMS;ENVIRONMENT;PROPERTIES")
-    if(NOT TARGET tests-${tier})
+    if(NOT tier MATCHES "^(fast|default|extra)$")
         message(FATAL_ERROR "The tier of ${name} must be fast, default or extra, not '${tier}'")
+    elseif(test_UNPARSED_ARGUMENTS)
+        message(FATAL_ERROR "${name} has unknown options: ${test_UNPARSED_ARGUMENTS}")
     elseif(tier STREQUAL "extra" AND NOT TASKWIRE_EXTRA_TESTS)
         return()
     endif()
-    add_test(NAME ${name} COMMAND ${test_COMMAND} COMMAND_EXPAND_LISTS)
+
+    if(NOT tier STREQUAL "extra")
+        taskwire_register_test(${name} "" ${tier} ${test_GROUP})
+    elseif(test_GROUP)
+        taskwire_register_test(${name} "" ${test_GROUP})
+        return()
+    elseif(test_BROKER OR test_OWN_BROKER)
+        taskwire_register_test(${name} "" rabbitmq-${system_version})
+    else()
+        taskwire_register_test(${name} "" core)
+    endif()
+    if(TASKWIRE_EXTRA_TESTS AND (test_BROKER OR test_OWN_BROKER))
+        taskwire_repeat_test(${name} ${newest_version} always)
+        foreach(version IN LISTS intermediate_versions)
+            if(test_EVERY_VERSION)
+                taskwire_repeat_test(${name} ${version} always)
+            elseif(test_EVERY_VERSION_IF_LONG)
+                taskwire_repeat_test(${name} ${version} long)
+            endif()
+        endforeach()
+    endif()
+endfunction()
+
+# Registers the caller's test once more, for another RabbitMQ version.
+function(taskwire_repeat_test name version when)
+    string(REPLACE ";${broker_dir};" ";${broker_dir}@${version};" command ";${test_COMMAND};")
+    list(GET test_COMMAND 0 first_word)
+    if(TARGET ${first_word}) # ctest finds a target by its name only as the first word
+        string(REGEX REPLACE "^;[^;]+" "$<TARGET_FILE:${first_word}>" command "${command}")
+    endif()
+    set(test_COMMAND ${on_version_sh} ${version} ${when} ${command})
+    list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_ROOT=${rabbitmq_roots}/${version})
+    list(APPEND test_PROPERTIES SKIP_RETURN_CODE 77)
+    taskwire_register_test(${name} @${version} rabbitmq-${version})
+endfunction()
+
+# Hands the caller's test to ctest. The suffix is empty for the system's RabbitMQ, else @VERSION.
+function(taskwire_register_test name suffix) # LABEL...
+    add_test(NAME ${name}${suffix} COMMAND ${test_COMMAND} COMMAND_EXPAND_LISTS)
 
     string(REGEX MATCHALL "TARGET_FILE(_DIR)?:[^>]+" programs "${test_COMMAND}")
     list(TRANSFORM programs REPLACE "^[A-Z_]+:" "")
@@ -42,28 +99,36 @@ function(taskwire_add_test name tier)
     if(TARGET ${first_word})
         list(APPEND programs ${first_word})
     endif()
-    foreach(program IN LISTS programs test_PROGRAMS)
-        add_dependencies(tests-${tier} ${program})
+    foreach(label IN LISTS ARGN)
+        if(NOT TARGET tests-${label})
+            message(FATAL_ERROR "${name} names the unknown group '${label}'")
+        endif()
+        foreach(program IN LISTS programs test_PROGRAMS)
+            add_dependencies(tests-${label} ${program})
+        endforeach()
     endforeach()
 
     set(fixtures)
+    if(suffix)
+        list(APPEND fixtures rabbitmq${suffix})
+    endif()
     if(test_BROKER)
-        list(APPEND fixtures broker)
-        list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_DIR=${broker_dir})
+        list(APPEND fixtures broker${suffix})
+        list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_DIR=${broker_dir}${suffix})
     endif()
     if(test_BROKER OR test_CERTIFICATES)
         list(APPEND fixtures certificates)
         list(APPEND test_ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${certificates_dir})
     endif()
-    taskwire_schedule(${name})
+    taskwire_schedule(schedule ${name})
     # A doctest suite that is empty, because it was renamed, is a failure too.
-    set_tests_properties(${name} PROPERTIES LABELS ${tier} TIMEOUT 600
+    set_tests_properties(${name}${suffix} PROPERTIES LABELS "${ARGN}" TIMEOUT 600 ${schedule}
         FIXTURES_REQUIRED "${fixtures}" ENVIRONMENT "${test_ENVIRONMENT}"
         FAIL_REGULAR_EXPRESSION "test cases: +0 " ${test_PROPERTIES})
 endfunction()
 
 # A program of unit tests, in the fast tier. If it has cases that take seconds, they are in the
-# doctest suite "exhaustive" and run in the extra tier, on optimised code.
+# doctest suite "exhaustive" and run in the extra tier.
 function(taskwire_add_unit_test name program has_exhaustive_suite)
     if(has_exhaustive_suite)
         taskwire_add_test(${name} fast COMMAND ${program} --test-suite-exclude=exhaustive)

@@ -1,16 +1,59 @@
-# One precompiled header for the targets that spend longest on reading Asio, the client and
-# nlohmann-json. It hides a missing #include, so the extra tier builds without it.
+# Precompiled headers for every target of the tools and the tests. They hide a missing #include, so
+# the group `release` builds without them.
 file(CONFIGURE OUTPUT precompiled.cpp CONTENT "")
-add_library(taskwire_precompiled OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
-target_link_libraries(taskwire_precompiled PRIVATE taskwire_client taskwire_build)
-target_precompile_headers(taskwire_precompiled PRIVATE
-    <taskwire/taskwire.hpp> <asio/steady_timer.hpp> <asio/ip/tcp.hpp> <nlohmann/json.hpp>
-    <filesystem> <random>)
 
-set(targets client_test broker_test blocking_test tools_options_test taskwire_tools_encoding)
-foreach(folder IN ITEMS bench broker cli failed producer task_format topology worker)
-    list(APPEND targets taskwire_tools_${folder} tools_${folder}_test)
-endforeach()
-foreach(target IN LISTS targets)
-    target_precompile_headers(${target} REUSE_FROM taskwire_precompiled)
+function(add_precompiled_header library) # HEADER...
+    add_library(${library}_precompiled OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
+    target_link_libraries(${library}_precompiled PRIVATE ${library} taskwire_build)
+    target_precompile_headers(${library}_precompiled PRIVATE <algorithm> <deque> <filesystem>
+        <fstream> <functional> <map> <memory> <random> <set> <sstream> <variant> ${ARGN})
+endfunction()
+
+# GCC instantiates the templates that a precompiled header uses again for each source, so these have
+# only what most sources need.
+add_precompiled_header(taskwire_proto <taskwire/proto/connection.hpp>)
+add_precompiled_header(taskwire_client <taskwire/client.hpp> <asio/co_spawn.hpp>
+    <asio/io_context.hpp> <asio/ip/tcp.hpp> <asio/steady_timer.hpp> <nlohmann/json.hpp>)
+
+# These link the client, but include none of Asio.
+set(without_asio taskwire_tools_scheduler taskwire_tools_input tools_scheduler_test simulate_tasks
+    replay_records)
+
+# Sets `result` to the targets that a target links, directly or not.
+function(linked_targets result target)
+    set(found ${target})
+    set(pending ${target})
+    while(pending)
+        list(POP_FRONT pending each)
+        get_property(libraries TARGET ${each} PROPERTY LINK_LIBRARIES)
+        list(TRANSFORM libraries REPLACE "^taskwire::" taskwire_)
+        foreach(library IN LISTS libraries)
+            if(TARGET ${library} AND NOT library IN_LIST found)
+                list(APPEND found ${library})
+                list(APPEND pending ${library})
+            endif()
+        endforeach()
+    endwhile()
+    set(${result} ${found} PARENT_SCOPE)
+endfunction()
+
+function(use_precompiled_headers folder)
+    get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+    list(FILTER targets EXCLUDE REGEX "_precompiled$|^taskwire-quickstart$")
+    foreach(target IN LISTS targets)
+        linked_targets(linked ${target})
+        if(taskwire_client IN_LIST linked AND NOT target IN_LIST without_asio)
+            target_precompile_headers(${target} REUSE_FROM taskwire_client_precompiled)
+        elseif(taskwire_proto IN_LIST linked)
+            target_precompile_headers(${target} REUSE_FROM taskwire_proto_precompiled)
+        endif()
+    endforeach()
+    get_property(subfolders DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
+    foreach(subfolder IN LISTS subfolders)
+        use_precompiled_headers(${subfolder})
+    endforeach()
+endfunction()
+
+foreach(folder IN ITEMS lib/examples tools tests fuzz)
+    use_precompiled_headers(${folder})
 endforeach()

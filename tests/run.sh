@@ -5,42 +5,75 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/tests/support/steps.sh"
 
+# The groups of the extra tier. CI always runs the first list, and one line of the second.
+constant_groups=(core rabbitmq-4.3)
+rotation=(
+    'rabbitmq-3.10'
+    'asan'
+    'release fuzz'
+    'rabbitmq-4.0 chaos'
+    'rabbitmq-3.13 rabbitmq-4.2'
+)
+read -ra all_groups <<<"${constant_groups[*]} ${rotation[*]}"
+
 usage() {
-    cat <<'END'
-usage: tests/run.sh [--fast|--all|--extra] [--asan|--tsan] [--long] [CTEST-OPTION...]
+    cat <<END
+usage: tests/run.sh [--fast|--all|--extra|--group NAME|--rotation N] [--asan|--tsan] [--long]
+                    [CTEST-OPTION...]
 
 Installs the Debian packages that are missing, builds with warnings as errors, and runs the tests.
 Tests that need a broker start a private RabbitMQ; one that is already running is left alone.
 
-  --fast     unit tests and a short simulation, without a broker
-  (default)  also captured frames, the fuzz corpus, and the library and tools on one RabbitMQ
-  --all      also other RabbitMQ versions, clusters, chaos, packages, fuzzing, linters and
-             benchmark guards, on an optimised build
-  --extra    only what --all adds to the default
+  --fast        unit tests and a short simulation, without a broker
+  (default)     also captured frames, the fuzz corpus, and the library and tools on one RabbitMQ
+  --all         also the extra tier: other RabbitMQ versions, clusters, chaos, sanitizers, packages,
+                fuzzing, linters and benchmark guards
+  --extra       only the extra tier
+  --group NAME  only this group of the extra tier; can be repeated
+  --rotation N  only the groups that CI runs after the default: ${constant_groups[*]}, and for N modulo ${#rotation[@]}:
+$(for turn in "${!rotation[@]}"; do printf '%18s  %s\n' "$turn" "${rotation[turn]}"; done)
 
-  --asan     build with the address and undefined-behaviour sanitizers, in build/asan
-  --tsan     build with the thread sanitizer, in build/tsan
-  --long     longer fuzzing, simulation and fault runs, and every RabbitMQ version; implies --all
-             unless you name a tier
+  --asan        build with the address and undefined-behaviour sanitizers, in build/asan
+  --tsan        build with the thread sanitizer, in build/tsan
+  --long        longer fuzzing, simulation and fault runs, with the extra tier on an optimised
+                build; implies --all unless you choose the tests
 
 Other options go to ctest: tests/run.sh --fast -R proto
 END
 }
 
 declare -A sanitizers=([asan]='address,undefined' [tsan]=thread)
-tiers=() sanitizer='' ctest_options=()
+tiers=() groups=() sanitizer='' ctest_options=() has_run=''
 
 refuse() {
     echo "tests/run.sh: $* (see --help)" >&2
     exit 64
 }
 
+is_in() { [[ " ${*:2} " == *" $1 "* ]]; } # is_in WORD LIST...
+
+add_group() { # add_group NAME
+    is_in "$1" "${all_groups[@]}" || refuse "--group needs one of: ${all_groups[*]}"
+    groups+=("$1")
+}
+
+add_rotation() { # add_rotation N
+    local turn rotating
+    [[ $1 =~ ^[0-9]{1,18}$ ]] || refuse "--rotation needs a number"
+    turn=$((10#$1 % ${#rotation[@]}))
+    read -ra rotating <<<"${rotation[turn]}"
+    groups+=("${constant_groups[@]}" "${rotating[@]}")
+    echo "tests/run.sh --rotation $turn: ${constant_groups[*]} ${rotating[*]}"
+}
+
 parse_options() {
     while (($# > 0)); do
         case $1 in
         --fast) tiers=(fast) ;;
-        --all) tiers=(default extra) ;;
-        --extra) tiers=(extra) ;;
+        --all) tiers=(fast default) groups=("${all_groups[@]}") ;;
+        --extra) groups=("${all_groups[@]}") ;;
+        --group) add_group "${2:-}" && shift ;;
+        --rotation) add_rotation "${2:-}" && shift ;;
         --asan | --tsan) sanitizer=${1#--} ;;
         --long) export TASKWIRE_TEST_LONG=1 ;;
         -h | --help) usage && exit ;;
@@ -48,9 +81,9 @@ parse_options() {
         esac
         shift
     done
-    if ((${#tiers[@]} == 0)); then
-        tiers=(default)
-        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || tiers+=(extra)
+    if ((${#tiers[@]} + ${#groups[@]} == 0)); then
+        tiers=(fast default)
+        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || groups=("${all_groups[@]}")
     fi
 }
 
@@ -71,105 +104,116 @@ check_ctest_options() {
     [[ ! $previous =~ ^-(R|E|L|LE)$ ]] || refuse "$previous needs a regular expression"
 }
 
-install_packages() { # install_packages TIER
-    local sets=(build "$1-tests")
-    [[ $1 == fast ]] || sets+=(broker)
-    if [[ $1 == extra ]]; then
-        sets+=(packaging fuzz)
+install_packages() {
+    local sets=(build broker default-tests)
+    if ((${#groups[@]} > 0)); then
+        sets=(build broker extra-tests packaging fuzz)
         [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || sets+=(platforms)
+    elif [[ ${tiers[*]} == fast ]]; then
+        sets=(build fast-tests)
     fi
     step packages
     "$root/tests/support/packages.sh" "${sets[@]}"
     step_done "everything is installed"
 }
 
-folder_of() { # folder_of TIER
-    if [[ $sanitizer ]]; then
-        echo "build/$sanitizer"
-    elif [[ $1 == extra ]]; then
-        echo build/extra
-    else
-        echo build/tests
-    fi
-}
-
 # Sources that are compiled together read Asio's headers once, which saves most of the time.
 common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON
     -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON)
-# The extra tier measures and packages the programs, so it builds them like a release.
+# Programs that are measured and packaged are built like a release.
 release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo
     '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG' -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
 # All else aims at a short build. The limit on sources compiled together keeps one edit cheap.
 quick_options=(-DCMAKE_BUILD_TYPE=Debug -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DTASKWIRE_SHARED_FMT=ON
-    -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
+    -DTASKWIRE_PRECOMPILE=ON -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
 
-build() { # build TIER
-    local folder extra=OFF options
-    folder=$root/$(folder_of "$1")
-    [[ $1 != extra ]] || extra=ON
-    case $sanitizer:$1 in
-    :extra) options=("${release_options[@]}") ;;
-    :*) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DTASKWIRE_PRECOMPILE=ON) ;;
-    *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O1 -g1'
-        -DTASKWIRE_SANITIZE="${sanitizers[$sanitizer]}") ;;
+configure() { # configure BUILD LABEL...
+    local folder=$root/build/$1 extra=ON options
+    ! is_in fast "${@:2}" || extra=OFF
+    case $1 in
+    tests) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0) ;;
+    optimised) options=("${release_options[@]}") ;;
+    *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -g1'
+        -DTASKWIRE_SANITIZE="${sanitizers[$1]}") ;;
     esac
-    step build
     mkdir -p "$folder"
     quietly "$folder/build.log" cmake -S "$root" -B "$folder" "${common_options[@]}" \
         "${options[@]}" -DTASKWIRE_EXTRA_TESTS="$extra" \
         -DCMAKE_CXX_COMPILER_LAUNCHER="$(command -v ccache)"
-    # Without this setting ccache skips every source that uses a precompiled header.
-    CCACHE_SLOPPINESS=pch_defines,time_macros \
-        quietly "$folder/build.log" cmake --build "$folder" --target "tests-$1"
-    step_done "$(folder_of "$1"), no warnings"
 }
 
-ctest_in() { # ctest_in TIER CTEST-OPTION...
-    local labels=$1 cores runner=()
-    [[ $1 != default ]] || labels='fast|default'
+compile() { # compile BUILD LABEL...
+    local folder=$root/build/$1 labels=("${@:2}")
+    # Without this setting ccache skips every source that uses a precompiled header.
+    CCACHE_SLOPPINESS=pch_defines,time_macros \
+        quietly "$folder/build.log" cmake --build "$folder" --target "${labels[@]/#/tests-}"
+}
+
+ctest_in() { # ctest_in BUILD LABEL-REGEX CTEST-OPTION...
+    local cores runner=()
     # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
     cores=$(nproc)
     ((cores <= 4)) || cores=4
     # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
-    if [[ $sanitizer == tsan ]] && setarch -R true 2>/dev/null; then runner=(setarch -R); fi
-    "${runner[@]}" ctest --test-dir "$root/$(folder_of "$1")" -L "$labels" -j $((5 * cores)) \
-        "${@:2}" "${ctest_options[@]}"
+    if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then runner=(setarch -R); fi
+    "${runner[@]}" ctest --test-dir "$root/build/$1" -L "^($2)\$" -j $((5 * cores)) \
+        "${@:3}" "${ctest_options[@]}"
 }
 
 # When ctest is interrupted or stops at a failure, it does not run the tests that stop the brokers.
-stop_brokers() { # stop_brokers TIER
+stop_brokers() { # stop_brokers BUILD
     local folder
-    for folder in "$root/$(folder_of "$1")"/broker*/; do
+    for folder in "$root/build/$1"/broker*/; do
         "$root/tests/support/broker.sh" stop "$folder" || true
     done
 }
 
-# RabbitMQ 3.13 and 4.2 take turns, a day each.
-choose_broker() {
-    local versions=(3.13 4.2)
-    export TASKWIRE_TEST_BROKER=${TASKWIRE_TEST_BROKER:-${versions[EPOCHSECONDS / 86400 % 2]}}
+# Builds and runs the tests with these labels, in build/BUILD or with the chosen sanitizer.
+run_tests() { # run_tests BUILD LABEL...
+    local build=${sanitizer:-$1} labels=("${@:2}") regex
+    ((${#labels[@]} > 0)) || return 0
+    regex=$(IFS='|' && echo "${labels[*]}")
+    step build
+    configure "$build" "${labels[@]}"
+    # Options such as -R may select no test here, but some in the next build.
+    if [[ $(ctest_in "$build" "$regex" -N 2>&1) == *'Total Tests: 0' ]]; then
+        step_done "build/$build has no selected test"
+        return
+    fi
+    compile "$build" "${labels[@]}"
+    step_done "build/$build, no warnings"
+    # shellcheck disable=SC2064 # the local variable is gone when the trap runs
+    trap "stop_brokers $build" EXIT
+    ctest_in "$build" "$regex" --output-on-failure --no-tests=error
+    trap - EXIT
+    has_run=yes
+}
+
+run_groups() {
+    local group unoptimised=() optimised=()
+    for group in "${groups[@]}"; do
+        [[ $group != asan ]] || continue
+        if [[ $group == release || ${TASKWIRE_TEST_LONG:-} == 1 ]]; then
+            optimised+=("$group")
+        else
+            unoptimised+=("$group")
+        fi
+    done
+    run_tests tests "${unoptimised[@]}"
+    run_tests optimised "${optimised[@]}"
+    if is_in asan "${groups[@]}" && [[ ! $sanitizer ]]; then run_tests asan fast default; fi
 }
 
 main() {
-    local tier has_run=''
     parse_options "$@"
-    choose_broker
-    for tier in "${tiers[@]}"; do
-        install_packages "$tier"
-        check_ctest_options
-        build "$tier"
-        # Options such as -R may select no test of this tier, but some of the next.
-        [[ $(ctest_in "$tier" -N) != *'Total Tests: 0' ]] || continue
-        # shellcheck disable=SC2064 # the local variable is gone when the trap runs
-        trap "stop_brokers $tier" EXIT
-        ctest_in "$tier" --output-on-failure --no-tests=error
-        trap - EXIT
-        has_run=yes
-    done
-    [[ $has_run ]] || refuse "'${ctest_options[*]}' selects no test (tiers: ${tiers[*]})"
-    if [[ ${tiers[*]} == default ]]; then
-        echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, packages," \
-            "fuzzing, linters and benchmark guards."
+    install_packages
+    check_ctest_options
+    run_tests tests "${tiers[@]}"
+    run_groups
+    [[ $has_run ]] || refuse "'${ctest_options[*]}' selects no test in: ${tiers[*]} ${groups[*]}"
+    if [[ ${tiers[*]} == 'fast default' && ! ${groups[*]} ]]; then
+        echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, sanitizers," \
+            "packages, fuzzing, linters and benchmark guards."
     fi
 }
 

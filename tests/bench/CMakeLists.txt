@@ -8,7 +8,7 @@ add_executable(bench_codec codec_bench.cpp)
 target_link_libraries(bench_codec PRIVATE
     taskwire::proto taskwire_build benchmark::benchmark PkgConfig::LIBRABBITMQ)
 if(NOT TASKWIRE_SANITIZE) # callgrind counts the instructions
-    taskwire_add_test(bench-codec extra
+    taskwire_add_test(bench-codec extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/codec.py $<TARGET_FILE:bench_codec> --quick)
 endif()
 
@@ -45,20 +45,21 @@ target_link_libraries(taskwire_bench_blocking PRIVATE taskwire::client taskwire_
 
 # The counts are valid only in an optimised build without sanitizers.
 if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
-    taskwire_add_test(bench-scaling extra COMMAND scaling_test PROPERTIES RUN_SERIAL TRUE)
+    taskwire_add_test(bench-scaling extra GROUP release COMMAND scaling_test
+        PROPERTIES RUN_SERIAL TRUE)
     add_library(frozen_clock MODULE frozen_clock.c)
     # Beside other load the sink answers late, and the client reads once in vain before it waits.
-    taskwire_add_test(bench-guard extra
+    taskwire_add_test(bench-guard extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/guard_test.py ${CMAKE_CURRENT_BINARY_DIR}
         PROGRAMS frozen_clock taskwire_bench_client taskwire_bench_sink
         PROPERTIES RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
     # It fails unless the sink has seen every message.
-    taskwire_add_test(bench-blocking extra
+    taskwire_add_test(bench-blocking extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py ${CMAKE_CURRENT_BINARY_DIR}
             --threads 1,16 --in-flight 1,16 --rounds 1 --count 800
         PROGRAMS taskwire_bench_blocking taskwire_bench_rabbitmqc taskwire_bench_sink)
     # A few hundred messages show that it works, with the installed peers.
-    taskwire_add_test(bench-peers extra
+    taskwire_add_test(bench-peers extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR}
         PROGRAMS taskwire_bench_client taskwire_bench_floor taskwire_bench_rabbitmqc
             taskwire_bench_sink)

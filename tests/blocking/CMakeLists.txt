@@ -18,13 +18,13 @@ if(NOT TASKWIRE_LIBRARY_TESTS_ONLY)
     taskwire_add_test(blocking.any-order extra COMMAND blocking_any_order --seeds 1 30)
 endif()
 
-taskwire_add_test(blocking.broker default BROKER
+taskwire_add_test(blocking.broker default BROKER EVERY_VERSION
     COMMAND ${with_url} $<TARGET_FILE:blocking_test> --test-suite=broker)
 taskwire_add_test(blocking.tls default BROKER
     COMMAND ${on_broker_sh} tls-url $<TARGET_FILE:blocking_test> --test-suite=broker)
 
 if(TARGET taskwire_example_blocking_worker)
-    taskwire_add_test(blocking.examples extra BROKER
+    taskwire_add_test(blocking.examples extra BROKER EVERY_VERSION
         COMMAND ${with_url} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
             $<TARGET_FILE_DIR:taskwire_example_blocking_worker>
         PROGRAMS taskwire_example_blocking_new_task taskwire_example_blocking_importer

@@ -6,6 +6,9 @@ taskwire_add_test(broker-start default CERTIFICATES
 taskwire_add_test(broker-stop default
     COMMAND ${broker_sh} stop ${broker_dir}
     PROPERTIES FIXTURES_CLEANUP broker)
+if(TASKWIRE_EXTRA_TESTS)
+    include(versions.cmake)
+endif()
 
 # The client against a real broker.
 if(TARGET taskwire_client)
@@ -27,14 +30,19 @@ if(TARGET taskwire_client)
     )
     target_compile_definitions(broker_test PRIVATE TASKWIRE_BROKER_SH="${broker_sh}")
     target_link_libraries(broker_test PRIVATE taskwire_test_main taskwire_scripted_server)
-    foreach(suite IN ITEMS consume dial handler hooks publish rpc tls topology)
+    foreach(suite IN ITEMS consume handler publish rpc topology)
+        taskwire_add_test(broker.${suite} default BROKER EVERY_VERSION
+            COMMAND broker_test --test-suite=${suite})
+    endforeach()
+    foreach(suite IN ITEMS dial hooks tls)
         taskwire_add_test(broker.${suite} default BROKER COMMAND broker_test --test-suite=${suite})
     endforeach()
     # These also restart, block or kill nodes of their own.
-    taskwire_add_test(broker.client extra BROKER COMMAND broker_test --test-suite=client)
-    taskwire_add_test(broker.login extra BROKER COMMAND broker_test --test-suite=login
+    taskwire_add_test(broker.client extra BROKER EVERY_VERSION_IF_LONG
+        COMMAND broker_test --test-suite=client)
+    taskwire_add_test(broker.login extra BROKER EVERY_VERSION COMMAND broker_test --test-suite=login
         PROPERTIES RESOURCE_LOCK taskwire_client) # the user
-    taskwire_add_test(broker.fault extra COMMAND broker_test --test-suite=fault)
+    taskwire_add_test(broker.fault extra OWN_BROKER COMMAND broker_test --test-suite=fault)
 endif()
 
 if(TARGET taskwire_example_worker)
@@ -46,14 +54,12 @@ if(TARGET taskwire_example_worker)
     # In one source, the small examples cost as much to compile as one of them.
     add_executable(small_examples small_examples.cpp)
     target_link_libraries(small_examples PRIVATE taskwire::client taskwire_build)
-    set(small_examples_test ${python} ${CMAKE_CURRENT_SOURCE_DIR}/small_examples_test.py
-        $<TARGET_FILE:small_examples> ${PROJECT_SOURCE_DIR}/lib/examples ${broker_sh})
-    taskwire_add_test(broker.small-examples extra BROKER COMMAND ${small_examples_test})
+    taskwire_add_test(broker.small-examples extra BROKER EVERY_VERSION
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/small_examples_test.py
+            $<TARGET_FILE:small_examples> ${PROJECT_SOURCE_DIR}/lib/examples ${broker_sh})
 endif()
 
-if(TASKWIRE_BUILD_TOOLS AND TASKWIRE_EXTRA_TESTS)
-    # Stops and kills a broker of its own.
-    taskwire_add_test(broker-survival extra
+if(TASKWIRE_BUILD_TOOLS)
+    taskwire_add_test(broker-survival extra OWN_BROKER EVERY_VERSION_IF_LONG
         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/survival_test.py ${producer} ${worker} ${broker_sh})
-    include(newer.cmake)
 endif()

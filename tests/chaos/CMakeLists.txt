@@ -16,36 +16,42 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 set(proxy $<TARGET_FILE:taskwire_fault_proxy>)
 set(load $<TARGET_FILE:taskwire_chaos_load>)
 taskwire_add_test(chaos.proxy extra COMMAND ${python} ${here}/fault_proxy_test.py ${proxy})
-taskwire_add_test(chaos.stops extra BROKER
+taskwire_add_test(chaos.stops extra BROKER EVERY_VERSION
     COMMAND ${python} ${here}/stops.py ${worker} ${broker_sh} ${broker_dir})
 
 # Each has a broker of its own. The timeout is for the long form, TASKWIRE_TEST_LONG=1.
-set(own_broker PROPERTIES TIMEOUT 7200 COMMAND ${python})
-taskwire_add_test(chaos.library extra ${own_broker} ${here}/chaos.py library:${load} ${proxy}
-    ${broker_sh} --queue-type quorum)
-taskwire_add_test(chaos.tools extra ${own_broker} ${here}/chaos.py tools:${producer},${worker}
-    ${proxy} ${broker_sh} --queue-type classic)
-taskwire_add_test(chaos.features extra ${own_broker} ${here}/chaos.py features:${producer},${worker}
-    ${proxy} ${broker_sh} --queue-type classic)
-taskwire_add_test(chaos.cluster extra ${own_broker} ${here}/cluster.py library:${load} ${broker_sh})
-taskwire_add_test(chaos.suspended extra ${own_broker} ${here}/suspended_test.py ${load} ${broker_sh})
-taskwire_add_test(chaos.reconnections extra ${own_broker} ${here}/reconnections_test.py ${load}
-    ${proxy} ${broker_sh}
+set(own_broker OWN_BROKER PROPERTIES TIMEOUT 7200 COMMAND ${python})
+taskwire_add_test(chaos.library extra GROUP chaos ${own_broker}
+    ${here}/chaos.py library:${load} ${proxy} ${broker_sh} --queue-type quorum)
+taskwire_add_test(chaos.tools extra GROUP chaos ${own_broker}
+    ${here}/chaos.py tools:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
+taskwire_add_test(chaos.features extra GROUP chaos ${own_broker}
+    ${here}/chaos.py features:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
+taskwire_add_test(chaos.cluster extra GROUP chaos ${own_broker}
+    ${here}/cluster.py library:${load} ${broker_sh})
+taskwire_add_test(chaos.suspended extra GROUP chaos ${own_broker}
+    ${here}/suspended_test.py ${load} ${broker_sh})
+taskwire_add_test(chaos.reconnections extra GROUP chaos ${own_broker}
+    ${here}/reconnections_test.py ${load} ${proxy} ${broker_sh}
     ENVIRONMENT ${taskwire_asan_lean})
 if(NOT TASKWIRE_SANITIZE) # it counts bytes per message, and sanitizers add to them
-    taskwire_add_test(chaos.flood extra ${own_broker} ${here}/flood_test.py ${load} ${broker_sh})
+    taskwire_add_test(chaos.flood extra GROUP chaos ${own_broker}
+        ${here}/flood_test.py ${load} ${broker_sh})
 endif()
-taskwire_add_test(chaos.rolling extra ${own_broker} ${here}/rolling.py ${producer},${worker}
-    ${broker_sh})
-taskwire_add_test(chaos.away extra ${own_broker} ${here}/away_test.py
-    $<TARGET_FILE:taskwire_away_answers> ${broker_sh})
-taskwire_add_test(chaos.retries extra ${own_broker} ${here}/retries.py ${producer} ${worker}
-    ${broker_sh})
-taskwire_add_test(chaos.children extra ${own_broker} ${here}/children.py ${taskwire} ${broker_sh}
+taskwire_add_test(chaos.rolling extra EVERY_VERSION_IF_LONG ${own_broker}
+    ${here}/rolling.py ${producer},${worker} ${broker_sh})
+taskwire_add_test(chaos.away extra EVERY_VERSION_IF_LONG ${own_broker}
+    ${here}/away_test.py $<TARGET_FILE:taskwire_away_answers> ${broker_sh})
+taskwire_add_test(chaos.retries extra EVERY_VERSION_IF_LONG ${own_broker}
+    ${here}/retries.py ${producer} ${worker} ${broker_sh})
+taskwire_add_test(chaos.children extra GROUP chaos ${own_broker}
+    ${here}/children.py ${taskwire} ${broker_sh}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
-taskwire_add_test(chaos.results extra ${own_broker} ${here}/results.py ${taskwire} ${broker_sh})
-taskwire_add_test(chaos.moves extra ${own_broker} ${here}/moves.py ${taskwire} ${broker_sh}
+taskwire_add_test(chaos.results extra GROUP chaos ${own_broker}
+    ${here}/results.py ${taskwire} ${broker_sh})
+taskwire_add_test(chaos.moves extra GROUP chaos ${own_broker}
+    ${here}/moves.py ${taskwire} ${broker_sh}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
-taskwire_add_test(chaos.delays extra ${own_broker} ${here}/delays.py ${producer} ${worker}
-    ${broker_sh}
+taskwire_add_test(chaos.delays extra EVERY_VERSION_IF_LONG ${own_broker}
+    ${here}/delays.py ${producer} ${worker} ${broker_sh}
     PROPERTIES RUN_SERIAL TRUE) # it measures times

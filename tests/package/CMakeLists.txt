@@ -4,7 +4,7 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 foreach(way IN ITEMS installed fetched)
-    taskwire_add_test(package-consumer.${way} extra
+    taskwire_add_test(package-consumer.${way} extra GROUP release
         COMMAND ${CMAKE_COMMAND}
             -D WAY=${way}
             -D SOURCE=${PROJECT_SOURCE_DIR}
@@ -24,12 +24,12 @@ endif()
 add_custom_target(static_for_tests ALL DEPENDS static)
 set(roots ${CMAKE_BINARY_DIR}/debian)
 foreach(suite IN ITEMS bookworm trixie)
-    taskwire_add_test(package-root-${suite} extra
+    taskwire_add_test(package-root-${suite} extra GROUP release
         COMMAND ${PROJECT_SOURCE_DIR}/tests/support/rabbitmq_root.sh ${suite} ${roots}/${suite} --bare
         PROPERTIES FIXTURES_SETUP bare-roots SKIP_RETURN_CODE 77 TIMEOUT 900)
 endforeach()
 foreach(part IN ITEMS debian install static)
-    taskwire_add_test(package-${part} extra BROKER
+    taskwire_add_test(package-${part} extra GROUP release BROKER
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py ${CMAKE_BINARY_DIR}
         PROGRAMS static
         PROPERTIES TIMEOUT 900)

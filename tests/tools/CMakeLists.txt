@@ -85,37 +85,47 @@ foreach(part IN ITEMS script upgrade)
 endforeach()
 
 # The programs on the shared broker.
-taskwire_add_test(tools.producer-broker default BROKER
+taskwire_add_test(tools.producer-broker default BROKER EVERY_VERSION GROUP release
     COMMAND ${python} ${here}/producer_broker_test.py ${producer} ${broker_sh})
-taskwire_add_test(tools.producer-script default BROKER
+taskwire_add_test(tools.producer-script default BROKER EVERY_VERSION
     COMMAND ${python} ${here}/producer_script_test.py ${producer} ${worker} ${broker_sh}
         ${broker_dir})
-function(add_worker_tests tier)
-    foreach(part IN LISTS ARGN)
-        taskwire_add_test(tools.worker-${part} ${tier} BROKER
-            COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
+function(add_worker_tests tier) # [OPTION...] SUITES NAME...
+    cmake_parse_arguments(PARSE_ARGV 1 tests "" "" SUITES)
+    foreach(suite IN LISTS tests_SUITES)
+        taskwire_add_test(tools.worker-${suite} ${tier} BROKER ${tests_UNPARSED_ARGUMENTS}
+            COMMAND ${python} ${here}/worker_${suite}_test.py ${producer} ${worker} ${broker_sh}
                 ${broker_dir}
             ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
     endforeach()
 endfunction()
-add_worker_tests(default broker commands ending failed faults limits move output results retry
-    service stay_open supply)
-add_worker_tests(extra delay health log pairs policies result_faults rights scheduling slow_disk
-    status steering stop_matrix topology)
+add_worker_tests(default SUITES commands output service)
+add_worker_tests(default EVERY_VERSION SUITES ending failed faults limits move retry)
+add_worker_tests(default EVERY_VERSION GROUP release SUITES results stay_open)
+add_worker_tests(default EVERY_VERSION_IF_LONG GROUP release SUITES broker supply)
+add_worker_tests(extra SUITES health log slow_disk stop_matrix)
+add_worker_tests(extra EVERY_VERSION
+    SUITES delay policies result_faults rights scheduling status steering topology)
+add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)
 taskwire_add_test(tools.bench-broker extra BROKER
     COMMAND ${python} ${here}/bench_broker_test.py ${bench} ${broker_sh})
 
-# These stop, suspend and kill brokers of their own.
-taskwire_add_test(tools.producer-faults extra
+# These stop, suspend and kill their brokers.
+taskwire_add_test(tools.producer-faults extra OWN_BROKER EVERY_VERSION
     COMMAND ${python} ${here}/producer_faults_test.py ${producer} ${broker_sh})
-taskwire_add_test(tools.worker-outage extra
+taskwire_add_test(tools.worker-outage extra OWN_BROKER EVERY_VERSION
     COMMAND ${python} ${here}/worker_outage_test.py ${producer} ${worker} ${broker_sh}
         $<TARGET_FILE:taskwire_fault_proxy>)
 foreach(part IN ITEMS cluster lease silence)
-    taskwire_add_test(tools.worker-${part} extra
+    taskwire_add_test(tools.worker-${part} extra OWN_BROKER EVERY_VERSION_IF_LONG
         COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
         PROPERTIES TIMEOUT 1500)
 endforeach()
+
+# The README's demo, on the program that it builds.
+taskwire_add_test(tools.quickstart extra
+    COMMAND ${PROJECT_SOURCE_DIR}/tools/quickstart.sh --tools $<TARGET_FILE_DIR:taskwire-quickstart>
+    PROPERTIES ENVIRONMENT_MODIFICATION AMQP_URL=unset:)

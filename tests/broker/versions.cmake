@@ -1,0 +1,24 @@
+# The fixtures for the other RabbitMQ versions: each is installed once, and has a shared node. 4.0
+# and 4.3 come from Debian's later suites, 3.13 and 4.2 from conda-forge. They have no label: ctest
+# adds them when it runs a test that needs them.
+set(support ${PROJECT_SOURCE_DIR}/tests/support)
+set(install_3.13 ${support}/rabbitmq_conda.sh 3.13)
+set(install_4.0 ${support}/rabbitmq_root.sh trixie)
+set(install_4.2 ${support}/rabbitmq_conda.sh 4.2)
+set(install_4.3 ${support}/rabbitmq_root.sh forky)
+
+foreach(version IN LISTS intermediate_versions newest_version)
+    set(root ${rabbitmq_roots}/${version})
+    add_test(NAME broker-install@${version} COMMAND ${install_${version}} ${root})
+    set_tests_properties(broker-install@${version} PROPERTIES FIXTURES_SETUP rabbitmq@${version}
+        SKIP_RETURN_CODE 77 TIMEOUT 900 COST 1000)
+    foreach(action IN ITEMS start stop)
+        add_test(NAME broker-${action}@${version} COMMAND ${on_version_sh} ${version} always
+            ${broker_sh} ${action} ${broker_dir}@${version})
+        set_tests_properties(broker-${action}@${version} PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 600
+            ENVIRONMENT "TASKWIRE_BROKER_ROOT=${root};TASKWIRE_BROKER_TLS=${certificates_dir}")
+    endforeach()
+    set_tests_properties(broker-start@${version} PROPERTIES FIXTURES_SETUP broker@${version}
+        FIXTURES_REQUIRED "rabbitmq@${version};certificates")
+    set_tests_properties(broker-stop@${version} PROPERTIES FIXTURES_CLEANUP broker@${version})
+endforeach()
