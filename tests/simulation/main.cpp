@@ -1,5 +1,6 @@
 #include <charconv>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
@@ -14,6 +15,7 @@
 
 namespace {
 
+using taskwire::simulation::counted_rules;
 using taskwire::simulation::run;
 
 constexpr std::string_view usage = R"(usage: simulate --seeds FIRST COUNT   live through COUNT seeds
@@ -33,6 +35,7 @@ struct tally {
     std::uint64_t failures = 0;
     std::uint64_t events = 0;
     std::chrono::nanoseconds lived{};
+    std::vector<std::uint64_t> judged = std::vector<std::uint64_t>(counted_rules().size());
 };
 
 /// False when a promise was broken; prints it then.
@@ -42,6 +45,8 @@ bool live(std::uint64_t seed, bool repeat, bool tracing, tally& sum) {
         const auto first = run(seed, tracing);
         sum.events += first.events;
         sum.lived += first.lasted;
+        for (std::size_t rule = 0; rule < sum.judged.size(); ++rule)
+            sum.judged[rule] += first.judged[rule] ? 1U : 0U;
         if (!repeat || run(seed, false).hash == first.hash)
             return true;
         std::printf("seed %llu: not the same when it is repeated\n",
@@ -66,11 +71,20 @@ int conclude(const tally& sum) {
     return sum.failures == 0 ? 0 : 1;
 }
 
+void report_coverage(const tally& sum) {
+    for (std::size_t rule = 0; rule < sum.judged.size(); ++rule) {
+        const double percent =
+            100 * static_cast<double>(sum.judged[rule]) / static_cast<double>(sum.seeds);
+        std::printf("judged in %6.2f%% of seeds: %s\n", percent, counted_rules()[rule].text);
+    }
+}
+
 int live_many(std::uint64_t first, std::uint64_t count) {
     constexpr std::uint64_t failures_max = 20;
     tally sum;
     for (auto seed = first; seed < first + count && sum.failures < failures_max; ++seed)
         live(seed, seed % repeat_every == 0, false, sum);
+    report_coverage(sum);
     return conclude(sum);
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -8,10 +9,21 @@
 
 namespace taskwire::simulation {
 
+/// A rule for which the program reports the share of seeds that have judged it.
+struct counted_rule {
+    const char* text;
+};
+
+std::span<const counted_rule> counted_rules();
+
+/// A bit for each of counted_rules().
+using rule_set = std::bitset<32>;
+
 struct outcome {
     std::uint64_t hash = 0;   ///< of all that happened
     std::uint32_t events = 0; ///< steps of virtual time
     duration lasted{};        ///< virtual time
+    rule_set judged = {};
 };
 
 /// Runs the scenario that `seed` decides.

@@ -5,7 +5,7 @@
 
 namespace taskwire::simulation::tasks {
 
-task_book::task_book(const surroundings& all, const std::vector<task_plan>& plans) : all_(all) {
+task_book::task_book(surroundings& all, const std::vector<task_plan>& plans) : all_(all) {
     for (const auto& each : plans)
         entries_.push_back({.plan = each, .next_from = {}});
 }
@@ -24,10 +24,10 @@ void task_book::on_copied(std::uint32_t task, std::string_view queue) {
 void task_book::on_removed(std::uint32_t task) {
     auto& known = of(task);
     tell(task, "loses one of " + std::to_string(known.copies) + " copies");
-    check(--known.copies > 0 || known.is_over || is_robbed_,
-          "the broker keeps a task until it is over");
-    if (known.copies == 0 && !is_robbed_)
-        judge_results(known);
+    if (--known.copies > 0 || is_robbed_)
+        return;
+    all_.coverage.check(rule::task_is_kept, known.is_over);
+    judge_results(known);
 }
 
 void task_book::judge_results(const entry& known) const {
@@ -121,7 +121,7 @@ void task_book::judge(bool in_peace, bool are_alone,
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();
         check(each.reply_count <= 1, "a task replies once");
-        check(each.begun == attempts + (each.has_failed ? 0 : 1), "each attempt begins once");
+        all_.coverage.check(rule::runs_once, each.begun == attempts + (each.has_failed ? 0 : 1));
         const bool is_kept =
             each.has_failed && rules.at_end == tools::scheduling::failure_action::keep;
         check(each.copies == (is_kept ? 1U : 0U), "a task that is over leaves no copy behind");

@@ -32,7 +32,7 @@ struct task_plan {
 /// What has become of each task. It judges the rules while they are kept or broken.
 class task_book {
   public:
-    task_book(const surroundings& all, const std::vector<task_plan>& plans);
+    task_book(surroundings& all, const std::vector<task_plan>& plans);
 
     const task_plan& plan(std::uint32_t task) const { return of(task).plan; }
     bool has_deadly() const;
@@ -93,7 +93,7 @@ class task_book {
     entry& of(std::uint32_t task) { return entries_[task]; }
     const entry& of(std::uint32_t task) const { return entries_[task]; }
 
-    const surroundings& all_;
+    surroundings& all_;
     std::vector<entry> entries_;
     bool is_robbed_ = false;
 };

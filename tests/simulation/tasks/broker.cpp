@@ -13,8 +13,12 @@ bool is_lease(const std::string& name) {
 
 } // namespace
 
-broker::broker(timeline& time, task_book& book, const settings& how)
-    : time_(time), book_(book), how_(how), outages_(how.traits.size()) {
+broker::broker(surroundings& all, task_book& book, const settings& how)
+    : time_(all.time),
+      coverage_(all.coverage),
+      book_(book),
+      how_(how),
+      outages_(how.traits.size()) {
     declare(tasks, {});
     declare(failed, {});
 }
@@ -31,6 +35,7 @@ void broker::close(session which) {
 }
 
 void broker::declare(const std::string& name, std::chrono::milliseconds time) {
+    has_had_leases_ = has_had_leases_ || is_lease(name);
     queues_.try_emplace(name, queue{time, {}, {}});
 }
 
@@ -240,9 +245,8 @@ void broker::deliver_first(session which, const consumer& to) {
 std::optional<std::uint32_t> broker::get(session which, const consumer& to, std::size_t count,
                                          bool is_isolated) {
     if (time_.now() < available_since(to.queue)) {
-        check(is_isolated || !how_.expects_calm ||
-                  time_.now() < outages_[to.queue].since + std::chrono::seconds{3},
-              "a queue that has no leader does not cost the other queues their connection");
+        if (how_.expects_calm && time_.now() >= outages_[to.queue].since + std::chrono::seconds{3})
+            coverage_.check(rule::leaderless_queue, is_isolated);
         has_closed_connection_ = has_closed_connection_ || !is_isolated;
         return std::nullopt;
     }

@@ -74,7 +74,7 @@ class broker {
         std::vector<tools::scheduling::queue_traits> traits; ///< of each queue of tasks
     };
 
-    broker(timeline& time, task_book& book, const settings& how);
+    broker(surroundings& all, task_book& book, const settings& how);
 
     session open() { return ++last_session_; }
     /// Its messages are ready again.
@@ -142,6 +142,7 @@ class broker {
     void orphan(const std::string& lease) { orphans_.insert(lease); }
     /// But for orphans.
     bool has_leases() const;
+    bool has_had_leases() const { return has_had_leases_; }
 
     /// All queues of tasks in one row: its plan says to which a task belongs.
     static constexpr const char* tasks = "tasks";
@@ -176,6 +177,7 @@ class broker {
     std::ptrdiff_t first_of(std::size_t number) const;
 
     timeline& time_;
+    rule_coverage& coverage_;
     task_book& book_;
     settings how_;
     std::map<std::string, queue> queues_;
@@ -186,6 +188,7 @@ class broker {
     std::vector<outage> outages_; ///< the last of each queue of tasks
     time_point alarm_end_;
     bool has_closed_connection_ = false;
+    bool has_had_leases_ = false;
     time_point full_until_;
     session last_session_ = 0;
     session served_ = 0; ///< last, of the consumers

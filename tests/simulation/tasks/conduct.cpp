@@ -12,6 +12,12 @@ using tools::scheduling::run_status;
 namespace action = tools::scheduling::action;
 
 void conduct::on_delivery(number which, const origin& from, const message& what) {
+    if (is_unique(what.task) && !is_draining_ && done_.contains(what.task) &&
+        time_.now() <= done_[what.task] + 5min)
+        coverage_.count(rule::knows_done_task);
+    for (const auto& [other, each] : hand_)
+        if (is_unique(what.task) && each.slot && !each.is_terminated && each.what.task == what.task)
+            coverage_.count(rule::knows_running_task);
     hand_.emplace(which, delivered{what, from, time_.now()});
 }
 
@@ -44,6 +50,9 @@ void conduct::on_loss(const std::optional<origin>& channel) {
         each.is_open = false;
         const bool is_unwanted = options_.kills_on_loss || !book_.plan(each.what.task).has_id;
         each.must_end = each.slot && (channel || (is_unwanted && !each.is_deleted));
+        if (each.slot && !channel && !is_unwanted && !each.is_in_batch && !end_.may_give_up() &&
+            !may_be_overdue(each.what.task))
+            coverage_.count(rule::runs_on);
     }
 }
 
@@ -58,6 +67,12 @@ void conduct::on_deleted(std::size_t queue) {
 /// Then the broker may deliver it again before the worker knows that it has lost it.
 bool conduct::may_be_overdue(std::uint32_t task) const {
     return was_suspended_ || book_.plan(task).work > 2s || book_.was_overdue(task);
+}
+
+/// Of a task with copies there may be two, and each runs.
+bool conduct::is_unique(std::uint32_t task) const {
+    return book_.plan(task).has_id && !book_.was_copied(task) && !may_be_overdue(task) &&
+           !probed_.contains(task);
 }
 
 bool conduct::is_any_breaker_open() const {
@@ -105,9 +120,6 @@ void conduct::see_begin(number task_number, const action::run& what) {
     delivered& known = hand_.at(task_number);
     const auto task = known.what.task;
     const auto limit = options_.retries.lost_run_count_max;
-    // Of a task with copies there may be two, and each runs.
-    const bool is_unique = book_.plan(task).has_id && !book_.was_copied(task) &&
-                           !may_be_overdue(task) && !probed_.contains(task);
     const bool is_new = !std::exchange(known.is_counted, true);
     check(!is_stopped_, "no task begins after a stop");
     check(!is_new || !queues_[known.from.queue].is_paused, "no task of a paused queue begins");
@@ -118,7 +130,8 @@ void conduct::see_begin(number task_number, const action::run& what) {
               time_.now() >= queues_[known.from.queue].failed_at + 1s,
           "an open breaker pauses");
     check(what.lost_runs < limit, "a task that has lost all its runs gets no more");
-    check(!is_unique || is_draining_ || !done_.contains(task) || known.came_at > done_[task] + 5min,
+    check(!is_unique(task) || is_draining_ || !done_.contains(task) ||
+              known.came_at > done_[task] + 5min,
           "a worker knows a task that it has done lately");
     check(!is_new || !is_end_asked_, "no task begins after a command has asked for the end");
     for (const auto& [which, each] : hand_) {
@@ -127,7 +140,7 @@ void conduct::see_begin(number task_number, const action::run& what) {
         check(each.slot != what.slot, "a slot has one task at a time");
         check(!is_new || what.lost_runs + 1 < limit || !options_.isolates_suspects,
               "a task begins its last chance alone");
-        check(!is_unique || each.is_terminated || each.what.task != task,
+        check(!is_unique(task) || each.is_terminated || each.what.task != task,
               "a worker knows a task that it runs");
     }
     known.is_terminated = false;

@@ -20,9 +20,14 @@ class conduct {
   public:
     using number = tools::scheduling::delivery_number;
 
-    conduct(const timeline& time, const task_book& book,
+    conduct(surroundings& all, const task_book& book,
             const tools::scheduling::scheduler_options& options, const end_conduct& end)
-        : time_(time), book_(book), options_(options), end_(end), queues_(options.queue_count()) {}
+        : time_(all.time),
+          coverage_(all.coverage),
+          book_(book),
+          options_(options),
+          end_(end),
+          queues_(options.queue_count()) {}
 
     // inputs
     void on_delivery(number which, const tools::scheduling::origin& from, const message& what);
@@ -89,8 +94,10 @@ class conduct {
     void see_begin(number task_number, const tools::scheduling::action::run& what);
     void judge_rate(std::size_t count);
     bool may_be_overdue(std::uint32_t task) const;
+    bool is_unique(std::uint32_t task) const;
 
     const timeline& time_;
+    rule_coverage& coverage_;
     const task_book& book_;
     const tools::scheduling::scheduler_options& options_;
     const end_conduct& end_;

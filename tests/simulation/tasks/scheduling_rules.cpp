@@ -11,15 +11,16 @@ using namespace std::chrono_literals;
 using tools::scheduling::origin;
 namespace action = tools::scheduling::action;
 
-scheduling_rules::scheduling_rules(const timeline& time, const task_book& book, const broker& host,
+scheduling_rules::scheduling_rules(surroundings& all, const task_book& book, const broker& host,
                                    const tools::scheduling::scheduler_options& options, setting how)
-    : time_(time),
+    : time_(all.time),
+      coverage_(all.coverage),
       book_(book),
       host_(host),
       options_(options),
       how_(how),
       queues_(options.queue_count()),
-      active_at_(time.now()) {}
+      active_at_(all.time.now()) {}
 
 // --- inputs
 
@@ -34,6 +35,9 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
     if (!from.consumer || !needs_consumer(from.queue))
         check_room();
     is_crowded_ = is_crowded_ || (options_.batch_size > 1 && !fits_batch);
+    const auto& traits = host_.traits(from.queue);
+    if (!is_draining_ && (traits.is_auto_delete || traits.expires))
+        coverage_.count(rule::queue_stays);
     active_at_ = time_.now();
 }
 
@@ -61,6 +65,12 @@ void scheduling_rules::on_claims_lost(const std::optional<origin>& from) {
 void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
     queues_[queue].is_open = is_open;
     queues_[queue].opened_at = time_.now();
+}
+
+void scheduling_rules::on_paused(std::size_t queue, bool is_paused) {
+    queues_[queue].is_paused = is_paused;
+    if (is_paused && (options_.has_several_queues() || options_.batch_size > 1))
+        coverage_.count(rule::pause);
 }
 
 void scheduling_rules::on_breaker(std::size_t queue, bool has_failures, bool is_open) {
@@ -92,9 +102,9 @@ void scheduling_rules::see(const action::cancel& what) {
     const auto& traits = host_.traits(queue);
     check(is_draining_ || has_consumer(queue) || !(traits.is_auto_delete || traits.expires),
           "the worker never causes a queue to be deleted");
-    check(unsettled >= cancelled.mapped().prefetch || is_draining_ ||
-              queues_[queue].is_breaker_open || queues_[queue].is_paused || may_have_suspects_,
-          "no delivery can cross a cancel, which would count as a lost run");
+    if (!is_draining_ && !queues_[queue].is_breaker_open && !queues_[queue].is_paused &&
+        !may_have_suspects_)
+        coverage_.check(rule::safe_cancel, unsettled >= cancelled.mapped().prefetch);
     check(!traits.has_single_active_consumer || !is_working,
           "a single active consumer stays until its task has ended");
 }
@@ -108,16 +118,27 @@ void scheduling_rules::see(const action::fetch& what) const {
           "no temporary consumer causes a queue to be deleted");
 }
 
+void scheduling_rules::see(const action::drain& /*what*/) {
+    is_draining_ = true;
+    coverage_.count(rule::drain);
+}
+
 void scheduling_rules::see(const action::run& what) {
     const held_task& first = hand_.at(what.task);
     const bool has_waited =
         options_.prefetches() || first.has_started || first.is_delayed || is_crowded_;
     if (!has_waited && what.batch.empty() && options_.batch_size == 1) {
         check_strict_order(first.from.queue);
-        check(!how_.is_quick || !is_calm() || needs_consumer(first.from.queue) ||
-                  options_.has_several_queues() || time_.now() <= first.came_at + 200ms,
-              "a task is taken only when the rate lets it start");
+        if (how_.is_quick && is_calm() && !needs_consumer(first.from.queue) &&
+            !options_.has_several_queues()) {
+            if (options_.rate.interval.count() > 0)
+                coverage_.count(rule::rate_lead);
+            check(time_.now() <= first.came_at + 200ms,
+                  "a task is taken only when the rate lets it start");
+        }
     }
+    if (host_.traits(first.from.queue).has_single_active_consumer)
+        coverage_.count(rule::single_active_consumer);
     std::vector<number> members = what.batch;
     members.push_back(what.task);
     for (const number each : members) {
@@ -134,10 +155,9 @@ void scheduling_rules::see(const action::terminate& what) {
 }
 
 void scheduling_rules::see(const action::publish& what) {
-    const bool is_overdue = time_.now() >= hand_.at(what.task).came_at + options_.ack_deadline / 2;
-    check(what.message.to != tools::scheduling::destination::work_queue || !is_calm() ||
-              is_overdue || may_have_suspects_,
-          "without a crash, a stop or a lost connection no task is copied back");
+    if (what.message.to == tools::scheduling::destination::work_queue)
+        check(may_go_back(hand_.at(what.task)),
+              "without a crash, a stop or a lost connection no task is copied back");
 }
 
 void scheduling_rules::see(const action::settle& what) {
@@ -145,6 +165,8 @@ void scheduling_rules::see(const action::settle& what) {
 }
 
 void scheduling_rules::see(const action::forget& what) {
+    if (hand_.contains(what.delivery) && !may_go_back(hand_.at(what.delivery)))
+        coverage_.count(rule::no_copy_back);
     hand_.erase(what.delivery);
     active_at_ = time_.now();
 }
@@ -161,9 +183,8 @@ void scheduling_rules::check_room() const {
     // A consumer with a large prefetch gets new credit when a lease replaces a delivery.
     const auto is_leased = [](const auto& each) { return each.second.is_leased; };
     const auto leased = options_.prefetches() ? std::ranges::count_if(hand_, is_leased) : 0;
-    check(used_slot_count(false) <=
-              options_.prefetch / options_.batch_size + static_cast<std::size_t>(leased),
-          "a worker takes a task only when it has room for it");
+    coverage_.check(rule::room, used_slot_count(false) <= options_.prefetch / options_.batch_size +
+                                                              static_cast<std::size_t>(leased));
 }
 
 /// The worker has not changed since `active_at_`. So if it has a free slot now, it had one then.
@@ -189,8 +210,11 @@ void scheduling_rules::check_idle_slots() const {
                 ready_at = std::min(ready_at, each.came_at);
         const time_point since = std::max({ready_at, active_at_, started_at_ + rate_time,
                                            queues_[queue].opened_at, host_.available_since(queue)});
-        check(time_.now() - limit <= since,
-              "no slot stays idle while a queue that it may serve has a task");
+        if (since > time_.now())
+            continue;
+        coverage_.check(rule::idle_slot, time_.now() - limit <= since);
+        if (is_polled_at_real_intervals())
+            coverage_.count(rule::idle_slot_real_polling);
     }
 }
 
@@ -198,9 +222,8 @@ void scheduling_rules::check_strict_order(std::size_t queue) const {
     if (!options_.is_strict || !how_.is_quick || !is_calm() || host_.has_had_trouble_lately())
         return;
     for (std::size_t higher = 0; higher < queue; ++higher)
-        check(!can_serve(higher) || needs_consumer(higher) ||
-                  host_.ready_since(higher) > time_.now() - 600ms,
-              "no task starts while one of a higher queue is ready");
+        if (can_serve(higher) && !needs_consumer(higher))
+            coverage_.check(rule::strict_order, host_.ready_since(higher) > time_.now() - 600ms);
 }
 
 std::size_t scheduling_rules::used_slot_count(bool with_all_delayed) const {
@@ -236,7 +259,17 @@ bool scheduling_rules::can_serve(std::size_t queue) const {
            host_.available_since(queue) <= time_.now();
 }
 
-void check_first_turns(tools::scheduling::scheduler_options options) {
+bool scheduling_rules::may_go_back(const held_task& task) const {
+    return !is_calm() || time_.now() >= task.came_at + options_.ack_deadline / 2 ||
+           may_have_suspects_;
+}
+
+bool scheduling_rules::is_polled_at_real_intervals() const {
+    return options_.has_several_queues() &&
+           options_.polling.idle == tools::scheduling::poll_intervals{}.idle;
+}
+
+void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage) {
     const time_point now{1h};
     options.task_count_max = 1;
     options.prefetch = options.batch_size; // as --max-tasks limits it
@@ -254,7 +287,7 @@ void check_first_turns(tools::scheduling::scheduler_options options) {
                 ++turns[fetch->queue];
         }
     }
-    check(turns == options.weights, "weights hold across short-lived workers");
+    coverage.check(rule::weights, turns == options.weights);
 }
 
 } // namespace taskwire::simulation::tasks

@@ -22,7 +22,7 @@ class scheduling_rules {
         bool is_quick = false; ///< calm, and the worker learns at once what happens in the broker
     };
 
-    scheduling_rules(const timeline& time, const task_book& book, const broker& host,
+    scheduling_rules(surroundings& all, const task_book& book, const broker& host,
                      const tools::scheduling::scheduler_options& options, setting how);
 
     // inputs
@@ -31,14 +31,14 @@ class scheduling_rules {
     void on_run_ended(std::size_t slot, bool is_done);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
-    void on_paused(std::size_t queue, bool is_paused) { queues_[queue].is_paused = is_paused; }
+    void on_paused(std::size_t queue, bool is_paused);
     void on_breaker(std::size_t queue, bool has_failures, bool is_open);
 
     // actions
     void see(const tools::scheduling::action::subscribe& what);
     void see(const tools::scheduling::action::cancel& what);
     void see(const tools::scheduling::action::fetch& what) const;
-    void see(const tools::scheduling::action::drain&) { is_draining_ = true; }
+    void see(const tools::scheduling::action::drain& what);
     void see(const tools::scheduling::action::run& what);
     void see(const tools::scheduling::action::terminate& what);
     void see(const tools::scheduling::action::publish& what);
@@ -80,9 +80,12 @@ class scheduling_rules {
     bool needs_consumer(std::size_t queue) const;
     bool has_consumer(std::size_t queue) const;
     bool can_serve(std::size_t queue) const;
+    bool may_go_back(const held_task& task) const;
+    bool is_polled_at_real_intervals() const;
     bool is_calm() const { return how_.is_calm && !host_.has_closed_connection(); }
 
     const timeline& time_;
+    rule_coverage& coverage_;
     const task_book& book_;
     const broker& host_;
     const tools::scheduling::scheduler_options& options_;
@@ -99,6 +102,6 @@ class scheduling_rules {
 };
 
 /// Checks that workers that take one task each, taken together, follow the weights exactly.
-void check_first_turns(tools::scheduling::scheduler_options options);
+void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage);
 
 } // namespace taskwire::simulation::tasks

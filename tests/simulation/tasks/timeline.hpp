@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <simulation/basics.hpp>
+#include <simulation/tasks/rules.hpp>
 
 namespace taskwire::simulation::tasks {
 
@@ -107,6 +108,7 @@ struct surroundings {
     dice roll;
     transcript log;
     duration latency_max{}; ///< of connections, in one direction
+    rule_coverage coverage = {};
 
     void tell(std::string_view who, std::string_view what) const {
         if (log.printing())

@@ -87,8 +87,8 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
       scheduler_(options_.scheduling),
       lifecycle_(scheduler_, options_.lifecycle, all.time.now()),
       end_judge_(all.time, options_.lifecycle, options_.scheduling),
-      judge_(all.time, book, options_.scheduling, end_judge_),
-      rules_(all.time, book, host, options_.scheduling, options_.setting),
+      judge_(all, book, options_.scheduling, end_judge_),
+      rules_(all, book, host, options_.scheduling, options_.setting),
       fetch_channels_(options_.scheduling.queue_count()) {
     open_children();
     if (options_.paused_queue)

@@ -68,7 +68,7 @@ class task_world {
                                    (options_.has_command || options_.stumble_percent == 0);
         options_.setting.is_quick = all_.latency_max < 30ms;
         host_ = std::make_unique<tasks::broker>(
-            all_.time, *book_,
+            all_, *book_,
             tasks::broker::settings{options_.setting.is_calm, options_.counts_deliveries,
                                     roll.chance(50), ack_deadline, draw_rung_time_max(),
                                     draw_traits()});
@@ -102,11 +102,12 @@ class task_world {
         const bool are_alone = scheduling.prefetch == 1 && !scheduling.has_several_queues();
         book_->judge(in_peace, are_alone, scheduling.retries);
         if (scheduling.has_several_queues() && !scheduling.is_strict && scheduling.slot_count == 1)
-            tasks::check_first_turns(scheduling);
+            tasks::check_first_turns(scheduling, all_.coverage);
         for (const auto& each : workers_)
             each->judge();
-        check(!in_peace || !host_->has_leases(), "no lease leaves a queue behind");
-        return {all_.log.hash(), events, all_.time.now() - begin};
+        if (in_peace && host_->has_had_leases())
+            all_.coverage.check(tasks::rule::lease_is_deleted, !host_->has_leases());
+        return {all_.log.hash(), events, all_.time.now() - begin, all_.coverage.judged()};
     }
 
   private:

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <simulation/world.hpp>
+
+namespace taskwire::simulation::tasks {
+
+/// The rules whose coverage is counted: all scheduling rules, and the others that a fault can
+/// suspend. rules.cpp has their texts, in this order.
+enum class rule {
+    // scheduling_rules
+    room,
+    idle_slot,
+    idle_slot_real_polling,
+    strict_order,
+    rate_lead,
+    no_copy_back,
+    safe_cancel,
+    queue_stays,
+    single_active_consumer,
+    drain,
+    pause,
+    weights,
+    leaderless_queue,
+    // conduct
+    knows_done_task,
+    knows_running_task,
+    runs_on,
+    // task_book
+    task_is_kept,
+    runs_once,
+    lease_is_deleted,
+};
+
+/// Records which rules one seed has judged. A rule is judged when its precondition is met and no
+/// exemption applies, so that a violation would be reported.
+class rule_coverage {
+  public:
+    /// Judges the rule. *Errors*: throws `failure` unless it `is_kept`.
+    void check(rule which, bool is_kept);
+    /// For a rule that forbids an action: the worker is in a state in which it would be reported.
+    void count(rule which);
+
+    const rule_set& judged() const { return judged_; }
+
+  private:
+    rule_set judged_;
+};
+
+} // namespace taskwire::simulation::tasks
