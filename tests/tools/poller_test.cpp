@@ -167,6 +167,21 @@ TEST_SUITE("poller") {
         CHECK(at.one<action::fetch>().is_probe);
     }
 
+    TEST_CASE("a probe that fails late does not restart the wait for a batch") {
+        auto options = with_slots(2, 10);
+        options.weights = {1, 1};
+        options.batch_wait = 2s;
+        fixture at(options);
+        at.answer_polls({0, 0}).after(5s);
+        at.tasks.on_polled(0, queue_counts{}, at.now);
+        at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
+        const auto probe = at.read().one<action::fetch>();
+        CHECK(at.after(1s).answer_polls({1, 0}).has_no<action::fetch>());
+        at.after(1s).answer_polls({1, 0});
+        at.tasks.on_fetched(probe, std::nullopt, at.now);
+        CHECK(at.after(1s).answer_polls({1, 0}).one<action::fetch>().queue == 0);
+    }
+
     TEST_CASE("an open breaker stops only its own queue") {
         fixture at({.weights = {1, 1}, .is_strict = true, .breaker_threshold = 1});
         const auto task = at.answer_polls({9, 9}).answer_fetch("a", 8);

@@ -99,7 +99,7 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
         of.probe_at = now + intervals_.probe;
     if (ready)
         set_ready(of, *ready, now);
-    else if (answered.tasks_left > 0)
+    else if (!asked.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe
         set_ready(of, 0, now);
     else if (!asked.is_probe)
         set_ready(of, saturating_sub(of.ready.value_or(0), asked.count), now);
