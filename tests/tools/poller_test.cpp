@@ -182,6 +182,20 @@ TEST_SUITE("poller") {
         CHECK(at.after(1s).answer_polls({1, 0}).one<action::fetch>().queue == 0);
     }
 
+    TEST_CASE("fetches from a queue only when its probe is answered") {
+        auto options = with_slots(2);
+        options.weights = {1, 1};
+        fixture at(options);
+        at.answer_polls({0, 0}).after(5s);
+        at.tasks.on_polled(0, queue_counts{}, at.now);
+        at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
+        const auto probe = at.read().one<action::fetch>();
+        CHECK(at.after(300ms).answer_polls({2, 0}).has_no<action::fetch>());
+        at.deliver(origin{.queue = 0}, task_facts{});
+        at.tasks.on_fetched(probe, 1, at.now);
+        CHECK(at.read().one<action::fetch>().queue == 0);
+    }
+
     TEST_CASE("an open breaker stops only its own queue") {
         fixture at({.weights = {1, 1}, .is_strict = true, .breaker_threshold = 1});
         const auto task = at.answer_polls({9, 9}).answer_fetch("a", 8);

@@ -255,7 +255,10 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
                                                    own.needs_turn ? own.held : 0);
         const std::uint64_t wanted = std::min({space, of.takeable, task_limit});
         task_limit -= wanted;
-        if (wanted > 0 && !of.fetch.is_in_flight() && !of.poll.is_in_flight())
+        // A probe's task would be taken for this fetch's, and release the slot reserved for it.
+        const bool is_asking =
+            of.fetch.is_in_flight() || of.poll.is_in_flight() || of.probe.is_awaited(now);
+        if (wanted > 0 && !is_asking)
             send_fetch(queue, wanted, now);
         awaits_higher_task = is_strict_ && (wanted > 0 || of.fetch.is_awaited(now));
     }
