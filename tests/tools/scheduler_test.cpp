@@ -251,6 +251,15 @@ TEST_SUITE("scheduler") {
         CHECK(at.message().to == destination::failed_queue);
     }
 
+    TEST_CASE("counts a crash if the broker takes a task back before its copy is confirmed") {
+        fixture at({.long_runs = long_run_policy::warn});
+        const auto first = at.deliver("a");
+        at.end(first, run_status::failed).publish(first, publish_result::failed);
+        at.tasks.on_channel_lost(first_consumer, channel_loss::timed_out, at.now);
+        at.deliver("a", 0, 1, true);
+        CHECK(at.one<action::run>().lost_runs == 1);
+    }
+
     TEST_CASE("keeps the count of a task that goes back without a copy") {
         fixture at({.long_runs = long_run_policy::warn});
         const auto first = at.deliver("a");

@@ -53,10 +53,10 @@ std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, t
                 [&](task& each) {
                     if (cause == channel_loss::broken)
                         return on_claim_lost(each);
-                    if (each.is<state::running>()) {
+                    if (each.is<state::running>())
                         running_id = each.facts.id;
+                    if (each.is<state::running>() || each.is<state::completing>())
                         overtaken_.add(each.facts.identity, each.crashes.count + 1);
-                    }
                     abandon(each, task_outcome::redelivered);
                 });
     update();
