@@ -17,14 +17,14 @@ void task_book::tell(std::uint32_t task, const std::string& what) const {
 
 void task_book::on_copied(std::uint32_t task, std::string_view queue) {
     ++of(task).copies;
-    ++of(task).published;
+    of(task).is_robbed = false;
     tell(task, std::string{"is in "}.append(queue));
 }
 
 void task_book::on_removed(std::uint32_t task) {
     auto& known = of(task);
     tell(task, "loses one of " + std::to_string(known.copies) + " copies");
-    if (--known.copies > 0 || is_robbed_)
+    if (--known.copies > 0 || known.is_robbed)
         return;
     all_.coverage.check(rule::task_is_kept, known.is_over);
     judge_results(known);
@@ -50,7 +50,18 @@ void task_book::on_replied(std::uint32_t task, bool has_succeeded) {
 
 void task_book::on_deleted(std::uint32_t task) {
     of(task).is_over = of(task).is_deleted = true;
+    on_fault(task);
     on_removed(task);
+}
+
+void task_book::on_theft(std::uint32_t task) {
+    of(task).is_robbed = true;
+    on_fault(task);
+}
+
+void task_book::on_fault(std::uint32_t task) {
+    if (!std::exchange(of(task).has_met_fault, true))
+        tell(task, "is hit by a fault");
 }
 
 void task_book::on_run_lost(std::uint32_t task) {
@@ -99,24 +110,16 @@ void task_book::on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t
     check(attempt <= known.next_from.size() + 1, "no attempt is left out");
 }
 
-bool task_book::has_deadly() const {
-    return std::ranges::any_of(entries_, [](const entry& each) { return each.plan.is_deadly; });
-}
-
-void task_book::judge(bool in_peace, bool are_alone,
-                      const tools::scheduling::retry_policy& rules) const {
+void task_book::judge(bool are_crashes_exact, const tools::scheduling::retry_policy& rules) const {
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
-        if (!is_robbed_)
-            judge_results(each);
-        if (!in_peace)
+        judge_results(each);
+        if (each.has_met_fault && !are_crashes_exact)
             continue;
-        if (has_deadly() && !are_alone)
-            continue; // a task may die with another
         const bool fails =
             each.plan.is_deadly ||
             each.plan.failure_count >= (each.plan.exit_status == 65 ? 1 : *rules.attempt_limit());
-        check(has_deadly() || each.lost_runs == 0, "no run is lost while nothing dies");
+        check(each.has_met_fault || each.lost_runs == 0, "no run is lost without a fault");
         check(each.has_failed == fails, "only tasks that fail to the end are kept as failed");
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -35,22 +36,24 @@ class task_book {
     task_book(surroundings& all, const std::vector<task_plan>& plans);
 
     const task_plan& plan(std::uint32_t task) const { return of(task).plan; }
-    bool has_deadly() const;
     std::uint32_t size() const { return static_cast<std::uint32_t>(entries_.size()); }
 
     // the broker's copies of the task
-    bool was_copied(std::uint32_t task) const { return of(task).published > 1; }
     void on_copied(std::uint32_t task, std::string_view queue);
     void on_removed(std::uint32_t task);
+    void on_leased(std::uint32_t task, const std::string& queue) { leases_.emplace(queue, task); }
+    /// The tasks of all leases that were declared, by the name of the lease's queue.
+    const std::map<std::string, std::uint32_t>& leases() const { return leases_; }
     /// With its queue.
     void on_deleted(std::uint32_t task);
-    /// Somebody else deletes copies: from now on only those who work on the tasks may have them.
-    void on_theft() { is_robbed_ = true; }
+    /// Somebody deletes its lease: until the next copy, only its worker may have the task.
+    void on_theft(std::uint32_t task);
     /// A delivery has ended without a result.
     void on_run_lost(std::uint32_t task);
-    /// The broker has waited for too long: it may deliver the task again before its worker knows.
-    void on_overdue(std::uint32_t task) { of(task).was_overdue = true; }
-    bool was_overdue(std::uint32_t task) const { return of(task).was_overdue; }
+    std::uint64_t lost_runs(std::uint32_t task) const { return of(task).lost_runs; }
+    /// A fault has hit this task, so it may run again or leave a copy behind. A stop is no fault.
+    void on_fault(std::uint32_t task);
+    bool has_met_fault(std::uint32_t task) const { return of(task).has_met_fault; }
 
     // its runs
     void on_begun(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs);
@@ -68,21 +71,21 @@ class task_book {
     void on_chained(std::uint32_t task, std::size_t position) { of(task).chained.insert(position); }
     void on_replied(std::uint32_t task, bool has_succeeded);
 
-    /// At the end. `in_peace`: there were no faults but stops. `are_alone`: each worker runs one
-    /// task at a time, so that none dies with another.
-    void judge(bool in_peace, bool are_alone, const tools::scheduling::retry_policy& rules) const;
+    /// At the end. `are_crashes_exact`: a worker has one task at a time, and dies only of that
+    /// task, so a deadly task has all of its runs and no other task is affected.
+    void judge(bool are_crashes_exact, const tools::scheduling::retry_policy& rules) const;
 
   private:
     struct entry {
         task_plan plan;
         std::uint32_t copies = 0;
-        std::uint32_t published = 0;
         std::uint64_t lost_runs = 0;
         std::uint64_t begun = 0;            ///< runs, also of the same attempt
         std::vector<time_point> next_from;  ///< by attempt that has failed
         std::set<std::size_t> chained = {}; ///< positions
         std::uint64_t reply_count = 0;
-        bool was_overdue = false;
+        bool has_met_fault = false;
+        bool is_robbed = false;
         bool is_deleted = false;
         bool is_over = false;
         bool has_failed = false; ///< for good
@@ -95,7 +98,7 @@ class task_book {
 
     surroundings& all_;
     std::vector<entry> entries_;
-    bool is_robbed_ = false;
+    std::map<std::string, std::uint32_t> leases_;
 };
 
 } // namespace taskwire::simulation::tasks

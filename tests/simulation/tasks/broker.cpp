@@ -13,19 +13,19 @@ bool is_lease(const std::string& name) {
 
 } // namespace
 
-broker::broker(surroundings& all, task_book& book, const settings& how)
-    : time_(all.time),
-      coverage_(all.coverage),
+broker::broker(timeline& time, task_book& book, const settings& how)
+    : time_(time),
       book_(book),
       how_(how),
-      outages_(how.traits.size()) {
+      outages_(how.traits.size()),
+      cancelled_at_(how.traits.size()) {
     declare(tasks, {});
     declare(failed, {});
 }
 
 void broker::close(session which) {
     closed_.insert(which);
-    cancel(which);
+    remove_consumer(which);
     for (auto each = unacked_.begin(); each != unacked_.end();) {
         const auto found = each++;
         if (found->second.by == which)
@@ -35,7 +35,6 @@ void broker::close(session which) {
 }
 
 void broker::declare(const std::string& name, std::chrono::milliseconds time) {
-    has_had_leases_ = has_had_leases_ || is_lease(name);
     queues_.try_emplace(name, queue{time, {}, {}});
 }
 
@@ -57,6 +56,8 @@ bool broker::has_leader(const std::string& name) const {
 bool broker::publish(const std::string& name, message what) {
     if (!has(name))
         return false;
+    what.copy = ++last_copy_;
+    what.has_timed_out = false;
     what.death.reset();
     what.is_redelivered = false;
     what.delivery_count = what.acquired_count = 0;
@@ -124,11 +125,13 @@ void broker::remove(const std::string& name) {
 }
 
 void broker::lose_leases() {
-    book_.on_theft();
     for (auto each = queues_.begin(); each != queues_.end();) {
-        const auto name = (each++)->first;
-        if (is_lease(name))
-            remove(name);
+        const auto& [name, lease] = *each++;
+        if (!is_lease(name))
+            continue;
+        for (const message& copy : lease.ready)
+            book_.on_theft(copy.task);
+        remove(std::string(name));
     }
 }
 
@@ -155,6 +158,17 @@ void broker::consume(session which, consumer how) {
     deliver();
 }
 
+/// The next single active consumer takes over at once.
+void broker::cancel(session which) {
+    remove_consumer(which);
+    deliver();
+}
+
+void broker::remove_consumer(session which) {
+    if (const auto cancelled = consumers_.extract(which))
+        cancelled_at_[cancelled.mapped().queue] = time_.now();
+}
+
 std::uint64_t broker::hand_out(session to, const std::string& from, std::ptrdiff_t at) {
     auto& ready = queues_.at(from).ready;
     unacked_.emplace(++last_number_, unacked{to, from, std::move(ready.begin()[at])});
@@ -168,10 +182,16 @@ std::ptrdiff_t broker::first_of(std::size_t number) const {
     return std::ranges::find(ready, number, queue_of) - ready.begin();
 }
 
-time_point broker::ready_since(std::size_t number) const {
-    const auto& ready = queues_.at(tasks).ready;
-    const auto at = first_of(number);
-    return at == std::ssize(ready) ? never : ready.begin()[at].ready_at;
+time_point broker::ready_since(std::size_t number, std::size_t count) const {
+    time_point since = {};
+    for (const message& each : queues_.at(tasks).ready) {
+        if (book_.plan(each.task).queue != number)
+            continue;
+        since = std::max(since, each.ready_at);
+        if (--count == 0)
+            return since;
+    }
+    return never;
 }
 
 tools::queue_counts broker::count(std::size_t number) const {
@@ -191,11 +211,8 @@ void broker::make_unavailable(std::size_t number, duration time) {
     time_.after(time, [this] { deliver(); });
 }
 
-bool broker::has_had_trouble_lately() const {
-    const time_point since = time_.now() - std::chrono::seconds{12};
-    return alarm_end_ > since || std::ranges::any_of(outages_, [since](const outage& each) {
-               return each.until > since;
-           });
+time_point broker::sole_consumer_since(std::size_t number) const {
+    return count(number).consumers > 1 ? never : cancelled_at_[number];
 }
 
 /// To the consumers in turn.
@@ -229,27 +246,24 @@ bool broker::may_receive(session which) const {
 void broker::deliver_first(session which, const consumer& to) {
     const auto number = hand_out(which, tasks, first_of(to.queue));
     to.on_delivery({number, unacked_.at(number).what});
+    unacked_.at(number).what.has_timed_out = false;
     if (!to.may_time_out)
         return;
     time_.after(how_.ack_timeout, [this, which, number, tell = to.on_overdue] {
         if (!unacked_.contains(number))
             return;
-        for (const auto& [tag, each] : unacked_)
-            if (each.by == which)
-                book_.on_overdue(each.what.task);
+        if (book_.has_met_fault(unacked_.at(number).what.task))
+            on_fault(which, never); // the other tasks of its channel go back with it
+        for (auto& [tag, each] : unacked_)
+            each.what.has_timed_out |= each.by == which;
         close(which);
         tell();
     });
 }
 
-std::optional<std::uint32_t> broker::get(session which, const consumer& to, std::size_t count,
-                                         bool is_isolated) {
-    if (time_.now() < available_since(to.queue)) {
-        if (how_.expects_calm && time_.now() >= outages_[to.queue].since + std::chrono::seconds{3})
-            coverage_.check(rule::leaderless_queue, is_isolated);
-        has_closed_connection_ = has_closed_connection_ || !is_isolated;
+std::optional<std::uint32_t> broker::get(session which, const consumer& to, std::size_t count) {
+    if (time_.now() < available_since(to.queue))
         return std::nullopt;
-    }
     for (; count > 0 && !closed_.contains(which) && ready_since(to.queue) != never; --count)
         deliver_first(which, to);
     return this->count(to.queue).ready;
@@ -285,6 +299,8 @@ void broker::requeue(session which, std::uint64_t number) {
 void broker::give_back(place which, bool is_failure) {
     auto [by, from, what] = std::move(which->second);
     unacked_.erase(which);
+    if (time_.now() <= faulty_until_[by])
+        book_.on_fault(what.task);
     if (from == tasks)
         book_.on_run_lost(what.task);
     what.is_redelivered = true;
@@ -307,12 +323,6 @@ bool broker::is_idle() const {
     return unacked_.empty() && std::all_of(queues_.begin(), queues_.end(), [](const auto& each) {
                return each.first == failed || each.second.ready.empty();
            });
-}
-
-bool broker::has_leases() const {
-    return std::any_of(queues_.begin(), queues_.end(), [this](const auto& each) {
-        return is_lease(each.first) && !orphans_.contains(each.first);
-    });
 }
 
 } // namespace taskwire::simulation::tasks

@@ -35,7 +35,9 @@ struct message {
     delay_record record = {}; ///< no header
 
     // the broker's own
+    std::uint64_t copy = 0; ///< tells the messages of one task apart
     bool is_redelivered = false;
+    bool has_timed_out = false;       ///< its last delivery
     std::uint64_t delivery_count = 0; ///< that were lost
     std::uint64_t acquired_count = 0; ///< the same with those that were returned
     time_point expires_at = never;
@@ -65,7 +67,6 @@ class broker {
         bool may_time_out = true;
     };
     struct settings {
-        bool expects_calm = false;     ///< no worker is suspended
         bool counts_deliveries = true; ///< the queue of tasks is a quorum queue
         bool forgives_returns = false; ///< it does not count those (RabbitMQ 4.3)
         duration ack_timeout{};
@@ -74,11 +75,15 @@ class broker {
         std::vector<tools::scheduling::queue_traits> traits; ///< of each queue of tasks
     };
 
-    broker(surroundings& all, task_book& book, const settings& how);
+    broker(timeline& time, task_book& book, const settings& how);
 
     session open() { return ++last_session_; }
     /// Its messages are ready again.
     void close(session which);
+    /// Only for the book: a fault is to blame for the deliveries that it loses until then.
+    void on_fault(session which, time_point until) {
+        faulty_until_[which] = std::max(faulty_until_[which], until);
+    }
     /// `time`: after which messages go to the queue of tasks; 0: never.
     void declare(const std::string& name, std::chrono::milliseconds time);
     /// False: it was returned.
@@ -95,11 +100,9 @@ class broker {
 
     /// From a queue of tasks.
     void consume(session which, consumer how);
-    void cancel(session which) { consumers_.erase(which); }
-    /// Delivers up to `count` tasks at once. Returns how many are left; nothing without a leader,
-    /// which costs the connection unless that `is_isolated` from the worker's other tasks.
-    std::optional<std::uint32_t> get(session which, const consumer& to, std::size_t count,
-                                     bool is_isolated);
+    void cancel(session which);
+    /// Delivers up to `count` tasks at once. Returns how many are left; nothing without a leader.
+    std::optional<std::uint32_t> get(session which, const consumer& to, std::size_t count);
     /// Returns the turn of the oldest copy in the queue of a lease. Removes it if that is not above
     /// `turn`.
     std::optional<std::uint64_t> take_oldest(session which, const std::string& name,
@@ -123,26 +126,21 @@ class broker {
     void make_unavailable(std::size_t number, duration time);
     /// In the future while it is unavailable.
     time_point available_since(std::size_t number) const { return outages_[number].until; }
-    /// True if a fetch from an unavailable queue has cost a connection.
-    bool has_closed_connection() const { return has_closed_connection_; }
+    /// When its last outage began.
+    time_point unavailable_since(std::size_t number) const { return outages_[number].since; }
+    /// Since when it has had one consumer at most; `never` while it has more.
+    time_point sole_consumer_since(std::size_t number) const;
 
     /// For so long the broker blocks connections that publish.
     void raise_alarm(duration time) { alarm_end_ = std::max(alarm_end_, time_.now() + time); }
     time_point alarm_end() const { return alarm_end_; }
     bool has_alarm() const { return time_.now() < alarm_end_; }
-    /// True if the answer to a probe may be late.
-    bool has_had_trouble_lately() const;
 
-    /// Since when that queue of tasks has had its first one ready; `never` if it is empty.
-    time_point ready_since(std::size_t number) const;
+    /// Since when that queue of tasks has had `count` tasks ready; `never` if it has fewer.
+    time_point ready_since(std::size_t number, std::size_t count = 1) const;
     /// In a queue of tasks, or in a rung.
     bool has_waiting_tasks() const;
     bool is_idle() const;
-    /// The worker that has declared this lease is killed: nobody need remove its queue.
-    void orphan(const std::string& lease) { orphans_.insert(lease); }
-    /// But for orphans.
-    bool has_leases() const;
-    bool has_had_leases() const { return has_had_leases_; }
 
     /// All queues of tasks in one row: its plan says to which a task belongs.
     static constexpr const char* tasks = "tasks";
@@ -166,6 +164,7 @@ class broker {
     };
     using place = std::map<std::uint64_t, unacked>::iterator;
 
+    void remove_consumer(session which);
     void deliver();
     bool may_receive(session which) const;
     void deliver_first(session which, const consumer& to);
@@ -177,22 +176,21 @@ class broker {
     std::ptrdiff_t first_of(std::size_t number) const;
 
     timeline& time_;
-    rule_coverage& coverage_;
     task_book& book_;
     settings how_;
     std::map<std::string, queue> queues_;
-    std::set<std::string> orphans_;
     std::set<session> closed_;
+    std::map<session, time_point> faulty_until_;
     std::map<std::uint64_t, unacked> unacked_;
     std::map<session, consumer> consumers_;
-    std::vector<outage> outages_; ///< the last of each queue of tasks
+    std::vector<outage> outages_;          ///< the last of each queue of tasks
+    std::vector<time_point> cancelled_at_; ///< the last consumer of each queue of tasks
     time_point alarm_end_;
-    bool has_closed_connection_ = false;
-    bool has_had_leases_ = false;
     time_point full_until_;
     session last_session_ = 0;
     session served_ = 0; ///< last, of the consumers
     std::uint64_t last_number_ = 0;
+    std::uint64_t last_copy_ = 0;
 };
 
 } // namespace taskwire::simulation::tasks

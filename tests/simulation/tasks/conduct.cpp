@@ -11,14 +11,32 @@ using tools::scheduling::origin;
 using tools::scheduling::run_status;
 namespace action = tools::scheduling::action;
 
-void conduct::on_delivery(number which, const origin& from, const message& what) {
-    if (is_unique(what.task) && !is_draining_ && done_.contains(what.task) &&
-        time_.now() <= done_[what.task] + 5min)
+void conduct::on_delivery(number which, const origin& from, const message& what, bool is_probed) {
+    delivered added{what, from, book_.plan(what.task).has_id && !is_probed};
+    expect_recognition(added, is_probed);
+    hand_.emplace(which, added);
+}
+
+/// The worker does not recognize a redelivery before it knows that the last delivery is lost: a
+/// timeout may close a channel unnoticed, and a probe may overtake the news of a lost connection.
+/// Nor can it tell two copies of one attempt apart.
+void conduct::expect_recognition(delivered& added, bool is_probed) {
+    const message& what = added.what;
+    const auto done = done_.extract(what.task);
+    added.is_done = done && done.mapped().copy == what.copy && !what.has_timed_out && !is_probed &&
+                    !is_draining_ && time_.now() <= done.mapped().at + 5min;
+    if (added.is_done)
         coverage_.count(rule::knows_done_task);
-    for (const auto& [other, each] : hand_)
-        if (is_unique(what.task) && each.slot && !each.is_terminated && each.what.task == what.task)
-            coverage_.count(rule::knows_running_task);
-    hand_.emplace(which, delivered{what, from, time_.now()});
+    for (auto& [which, each] : hand_) {
+        if (each.what.task != what.task || each.what.attempt != what.attempt)
+            continue;
+        if (each.what.copy != what.copy || each.is_open || what.has_timed_out)
+            each.is_recognizable = added.is_recognizable = false;
+        each.is_recognizable = each.is_recognizable && added.is_recognizable;
+        added.is_running |= each.is_recognizable && each.slot && !each.is_terminated;
+    }
+    if (added.is_running)
+        coverage_.count(rule::knows_running_task);
 }
 
 void conduct::on_run_ended(std::size_t slot, const tools::scheduling::run_result& how) {
@@ -33,7 +51,8 @@ void conduct::on_run_ended(std::size_t slot, const tools::scheduling::run_result
             continue;
         is_end_asked_ = is_end_asked_ || asks_for_end;
         if (how.status == run_status::done || (asks_for_end && !known.is_in_batch)) {
-            done_[known.what.task] = time_.now();
+            if (known.is_recognizable)
+                done_[known.what.task] = {known.what.copy, time_.now()};
             queues_[known.from.queue].failure_count = 0;
         }
     }
@@ -48,31 +67,33 @@ void conduct::on_loss(const std::optional<origin>& channel) {
         if (!each.is_open || channel.value_or(each.from) != each.from)
             continue;
         each.is_open = false;
+        each.lost_at = time_.now();
+        each.has_timed_out = channel.has_value();
         const bool is_unwanted = options_.kills_on_loss || !book_.plan(each.what.task).has_id;
         each.must_end = each.slot && (channel || (is_unwanted && !each.is_deleted));
-        if (each.slot && !channel && !is_unwanted && !each.is_in_batch && !end_.may_give_up() &&
-            !may_be_overdue(each.what.task))
-            coverage_.count(rule::runs_on);
     }
+    for (const auto& [which, each] : hand_)
+        if (each.slot && !may_terminate(each))
+            coverage_.count(rule::runs_on);
 }
 
 /// Nobody else can get its tasks.
 void conduct::on_deleted(std::size_t queue) {
     for (auto& [which, each] : hand_) {
         each.is_deleted = each.is_deleted || each.from.queue == queue;
-        each.is_open = each.is_open && !each.is_deleted;
+        if (each.is_deleted && std::exchange(each.is_open, false))
+            each.lost_at = time_.now();
     }
 }
 
-/// Then the broker may deliver it again before the worker knows that it has lost it.
-bool conduct::may_be_overdue(std::uint32_t task) const {
-    return was_suspended_ || book_.plan(task).work > 2s || book_.was_overdue(task);
-}
-
-/// Of a task with copies there may be two, and each runs.
-bool conduct::is_unique(std::uint32_t task) const {
-    return book_.plan(task).has_id && !book_.was_copied(task) && !may_be_overdue(task) &&
-           !probed_.contains(task);
+/// True if the worker is out of time, or the task of this delivery will run elsewhere.
+bool conduct::may_terminate(const delivered& running) const {
+    const std::uint32_t task = running.what.task;
+    const bool is_unwanted = options_.kills_on_loss || !book_.plan(task).has_id;
+    return end_.may_give_up() || (is_unwanted && !running.is_open) ||
+           std::ranges::any_of(hand_, [task](const auto& each) {
+               return each.second.what.task == task && each.second.has_timed_out;
+           });
 }
 
 bool conduct::is_any_breaker_open() const {
@@ -118,7 +139,6 @@ void conduct::judge_rate(std::size_t count) {
 
 void conduct::see_begin(number task_number, const action::run& what) {
     delivered& known = hand_.at(task_number);
-    const auto task = known.what.task;
     const auto limit = options_.retries.lost_run_count_max;
     const bool is_new = !std::exchange(known.is_counted, true);
     check(!is_stopped_, "no task begins after a stop");
@@ -130,9 +150,8 @@ void conduct::see_begin(number task_number, const action::run& what) {
               time_.now() >= queues_[known.from.queue].failed_at + 1s,
           "an open breaker pauses");
     check(what.lost_runs < limit, "a task that has lost all its runs gets no more");
-    check(!is_unique(task) || is_draining_ || !done_.contains(task) ||
-              known.came_at > done_[task] + 5min,
-          "a worker knows a task that it has done lately");
+    check(!known.is_done, "a worker knows a task that it has done lately");
+    check(!known.is_running, "a worker knows a task that it runs");
     check(!is_new || !is_end_asked_, "no task begins after a command has asked for the end");
     for (const auto& [which, each] : hand_) {
         if (!each.slot)
@@ -140,28 +159,28 @@ void conduct::see_begin(number task_number, const action::run& what) {
         check(each.slot != what.slot, "a slot has one task at a time");
         check(!is_new || what.lost_runs + 1 < limit || !options_.isolates_suspects,
               "a task begins its last chance alone");
-        check(!is_unique(task) || each.is_terminated || each.what.task != task,
-              "a worker knows a task that it runs");
     }
     known.is_terminated = false;
 }
 
 void conduct::see(const action::terminate& what) {
     bool is_running = false;
+    bool has_reason = false; // one task is enough for a batch
     for (auto& [which, known] : hand_) {
         if (known.slot != what.slot)
             continue;
         is_running = !std::exchange(known.is_terminated, true);
-        check(known.must_end || known.is_in_batch || end_.may_give_up() || options_.kills_on_loss ||
-                  !book_.plan(known.what.task).has_id || may_be_overdue(known.what.task),
-              "a command runs on while its task can be known again");
+        has_reason = has_reason || may_terminate(known);
     }
     check(is_running, "a command is terminated once, while it runs");
+    check(has_reason, "a command runs on while its task can be known again");
 }
 
 void conduct::see(const action::settle& what) {
     delivered& known = hand_.at(what.delivery);
-    const bool may_be_held_back = is_draining_ || options_.prefetches();
+    // A settlement that was held back goes out, and fails, as soon as its channel is lost.
+    const bool may_be_held_back = (is_draining_ || options_.prefetches()) &&
+                                  std::exchange(known.lost_at, never) == time_.now();
     check(std::exchange(known.is_open, false) || may_be_held_back,
           "a delivery is settled once, while its channel lives");
     check(!known.slot || options_.long_runs == tools::scheduling::long_run_policy::lease,
@@ -203,7 +222,9 @@ void conduct::see(const tools::scheduling::task_event& event) {
     const bool is_crash = event.error.starts_with("crash");
     if (event.kind == kind::dropped && is_crash)
         used_at_ = time_.now();
-    if (event.kind == kind::over && !is_finished(event.end.outcome) && !event.task_id.empty()) {
+    const bool is_given_up = event.kind == kind::killed_on_loss ||
+                             (event.kind == kind::over && !is_finished(event.end.outcome));
+    if (is_given_up && !event.task_id.empty()) {
         const auto task = static_cast<std::uint32_t>(std::stoul(event.task_id));
         if (book_.plan(task).wants_reply || book_.plan(task).chained_count > 0)
             done_.erase(task); // its results are not confirmed, so it has to run again

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include <scheduler/scheduler.hpp>
@@ -30,9 +29,9 @@ class conduct {
           queues_(options.queue_count()) {}
 
     // inputs
-    void on_delivery(number which, const tools::scheduling::origin& from, const message& what);
-    /// It came over the control connection, whose loss the scheduler does not hear of.
-    void on_probed(std::uint32_t task) { probed_.insert(task); }
+    /// `is_probed`: it came over the control connection, whose loss the scheduler does not hear of.
+    void on_delivery(number which, const tools::scheduling::origin& from, const message& what,
+                     bool is_probed);
     void on_run_ended(std::size_t slot, const tools::scheduling::run_result& how);
     void on_copied(number task, bool is_kept);
     void on_missing_retry_queue(number task) { hand_.at(task).lacks_retry_queue = true; }
@@ -41,7 +40,6 @@ class conduct {
     void on_loss(const std::optional<tools::scheduling::origin>& channel);
     void on_paused(std::size_t queue, bool is_paused) { queues_[queue].is_paused = is_paused; }
     void on_stop() { is_stopped_ = true; }
-    void on_suspended() { was_suspended_ = true; }
 
     // actions
     void see(const tools::scheduling::action::run& what);
@@ -61,11 +59,12 @@ class conduct {
 
     bool is_draining() const { return is_draining_; }
     bool has_left_work() const { return has_left_work_; }
-    bool has_failures(std::size_t queue) const {
-        return options_.breaker_threshold > 0 && queues_[queue].failure_count > 0;
+    /// 0 if the breaker is off.
+    std::uint64_t failure_count(std::size_t queue) const {
+        return options_.breaker_threshold > 0 ? queues_[queue].failure_count : 0;
     }
     bool is_breaker_open(std::size_t queue) const {
-        return has_failures(queue) && queues_[queue].failure_count >= options_.breaker_threshold;
+        return failure_count(queue) > 0 && failure_count(queue) >= options_.breaker_threshold;
     }
     bool is_any_breaker_open() const;
 
@@ -73,7 +72,12 @@ class conduct {
     struct delivered {
         message what;
         tools::scheduling::origin from;
-        time_point came_at = {};
+        /// False if the scheduler may miss its loss, or may take another copy for its redelivery.
+        bool is_recognizable = true;
+        bool is_done = false;    ///< here, so it must not run
+        bool is_running = false; ///< here, by an earlier delivery
+        bool has_timed_out = false;
+        time_point lost_at = never;
         bool has_stumbled = false; ///< alone: it has had its turn
         bool is_in_batch = false;
         std::optional<std::size_t> slot = {}; ///< while its command runs
@@ -85,6 +89,10 @@ class conduct {
         bool has_copy = false;
         bool lacks_retry_queue = false;
     };
+    struct done_task {
+        std::uint64_t copy = 0;
+        time_point at = {};
+    };
     struct queue_state {
         std::uint64_t failure_count = 0; ///< that the breaker counts, since the last success
         time_point failed_at = {};       ///< the last of them
@@ -93,8 +101,8 @@ class conduct {
 
     void see_begin(number task_number, const tools::scheduling::action::run& what);
     void judge_rate(std::size_t count);
-    bool may_be_overdue(std::uint32_t task) const;
-    bool is_unique(std::uint32_t task) const;
+    void expect_recognition(delivered& added, bool is_probed);
+    bool may_terminate(const delivered& running) const;
 
     const timeline& time_;
     rule_coverage& coverage_;
@@ -104,14 +112,12 @@ class conduct {
     std::vector<time_point> begins_;
     time_point used_at_; ///< a slot was taken last
     std::map<number, delivered> hand_;
-    std::map<std::uint32_t, time_point> done_; ///< here
-    std::set<std::uint32_t> probed_;
+    std::map<std::uint32_t, done_task> done_; ///< here
     std::vector<queue_state> queues_;
     std::uint64_t task_count_ = 0;
     bool is_stopped_ = false;
     bool is_end_asked_ = false; ///< by a command
     bool is_draining_ = false;
-    bool was_suspended_ = false;
     bool has_left_work_ = false;
 };
 

@@ -8,19 +8,28 @@ namespace taskwire::simulation::tasks {
 using namespace std::chrono_literals;
 
 line::line(surroundings& all, const process& owner, broker& host, timeline::action on_open,
-           timeline::action on_lost)
+           timeline::action on_lost, timeline::action on_cut)
     : all_(all),
       owner_(owner),
       host_(host),
       on_open_(std::move(on_open)),
-      on_lost_(std::move(on_lost)) {
+      on_lost_(std::move(on_lost)),
+      on_cut_(std::move(on_cut)) {
     owner_.after(0s, [this] { open(); });
 }
 
 /// The process has died, and with it all that it waits for.
 line::~line() {
-    if (wire_ && !std::exchange(wire_->is_cut, true))
-        tell_broker(all_.roll.between(duration{0}, duration{100ms}));
+    if (!wire_ || std::exchange(wire_->is_cut, true))
+        return;
+    if (!is_exiting_)
+        note_fault();
+    tell_broker(all_.roll.between(duration{0}, duration{100ms}));
+}
+
+void line::note_fault(time_point until) {
+    for (const auto each : channels())
+        host_.on_fault(each, until);
 }
 
 void line::tell_broker(duration after) {
@@ -32,8 +41,11 @@ void line::tell_broker(duration after) {
 }
 
 void line::open() {
-    wire_ = std::make_shared<wire>(
-        wire{.number = host_.open(), .channels = {}, .there_at = {}, .here_at = {}});
+    wire_ = std::make_shared<wire>(wire{.number = host_.open(),
+                                        .channels = {},
+                                        .opened_at = all_.time.now(),
+                                        .there_at = {},
+                                        .here_at = {}});
     if (on_open_)
         on_open_();
 }
@@ -87,6 +99,8 @@ std::function<void(timeline::action)> line::way_back() {
 void line::cut(duration told_here_after, duration told_there_after) {
     if (!wire_ || std::exchange(wire_->is_cut, true))
         return;
+    note_fault();
+    on_cut_();
     tell_broker(told_there_after);
     owner_.after(told_here_after, [this, over = wire_] { lose(over); });
 }

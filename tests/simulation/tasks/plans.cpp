@@ -1,5 +1,6 @@
 #include <simulation/tasks/plans.hpp>
 
+#include <algorithm>
 #include <chrono>
 
 namespace taskwire::simulation::tasks {
@@ -34,6 +35,16 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
         each.delay = milliseconds{has_delayed && roll.chance(50) ? roll.between(1, 90'000) : 0};
     }
     return plans;
+}
+
+bool are_short(const std::vector<task_plan>& plans, const tools::retry_delays& retries) {
+    return std::ranges::all_of(plans, [&retries](const task_plan& each) {
+        duration time = each.delay + each.work;
+        for (std::size_t retry = 0; retry < std::min(each.failure_count, retries.times.size());
+             ++retry)
+            time += retries.times[retry] + each.work;
+        return time < 30s;
+    });
 }
 
 void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace) {

@@ -12,6 +12,9 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
                                   bool in_peace, bool must_live, bool may_end,
                                   std::size_t queue_count);
 
+/// True if all attempts of all tasks take little time, with their delays.
+bool are_short(const std::vector<task_plan>& plans, const tools::retry_delays& retries);
+
 /// For workers with --reply and --then.
 void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace);
 

@@ -2,46 +2,100 @@
 
 #include <algorithm>
 #include <numeric>
+#include <ranges>
 #include <set>
+#include <string>
+#include <utility>
 #include <variant>
 
 namespace taskwire::simulation::tasks {
 
 using namespace std::chrono_literals;
 using tools::scheduling::origin;
+using tools::scheduling::run_status;
 namespace action = tools::scheduling::action;
 
+namespace {
+
+// The judge has its own limits, so that it notices when one of the scheduler's grows.
+
+/// How long a slot stays reserved for a fetch that is not answered.
+constexpr auto fetch_timeout = 1s;
+/// How long a slot may wait for a new consumer, or for a request on a lost connection to fail.
+constexpr auto idle_time_max = 250ms;
+/// How long before its start a task may be taken, and how long a count is trusted, with a margin.
+constexpr auto lead_max = 200ms;
+/// The other queues do not wait for one that answers more slowly.
+constexpr auto slow_answer = 200ms;
+/// The round trips between a change in the broker and the start of a task.
+constexpr int round_trips_max = 6;
+
+} // namespace
+
 scheduling_rules::scheduling_rules(surroundings& all, const task_book& book, const broker& host,
-                                   const tools::scheduling::scheduler_options& options, setting how)
+                                   const line& input,
+                                   const tools::scheduling::scheduler_options& options)
     : time_(all.time),
       coverage_(all.coverage),
+      network_time_(round_trips_max * 2 * all.latency_max),
       book_(book),
       host_(host),
+      input_(input),
       options_(options),
-      how_(how),
       queues_(options.queue_count()),
       active_at_(all.time.now()) {}
 
 // --- inputs
 
-void scheduling_rules::on_delivery(number which, const origin& from, const message& what) {
+void scheduling_rules::on_delivery(number which, const origin& from, const message& what,
+                                   bool is_probed) {
     check_idle_slots();
-    const bool fits_batch = what.attempt == 1 && !what.is_redelivered && !what.is_marked &&
+    if (has_unreserved_slot())
+        check_ready_task(from.queue, what.ready_at);
+
+    const queue_state& queue = queues_[from.queue];
+    const bool is_redelivered = what.is_redelivered || !what.lease.empty();
+    const bool fits_batch = what.attempt == 1 && !is_redelivered && !what.is_marked &&
                             !what.not_before && book_.plan(what.task).fits_batch;
-    const bool has_failures = std::ranges::any_of(queues_, &queue_state::has_failures);
-    is_crowded_ = has_failures || (is_crowded_ && !hand_.empty());
-    may_have_suspects_ = may_have_suspects_ || what.is_redelivered || what.is_marked;
-    hand_.emplace(which, held_task{from, time_.now(), what.not_before.has_value()});
-    if (!from.consumer || !needs_consumer(from.queue))
-        check_room();
-    is_crowded_ = is_crowded_ || (options_.batch_size > 1 && !fits_batch);
+    held_task added{.task = what.task,
+                    .from = from,
+                    .came_at = time_.now(),
+                    .asked_at = is_probed ? queue.probed_at : queue.fetched_at,
+                    .is_delayed = what.not_before.has_value(),
+                    .is_probed = is_probed,
+                    .is_redelivered = is_redelivered,
+                    .is_suspect = options_.retries.is_worn_out(
+                        book_.lost_runs(what.task) + (options_.isolates_suspects ? 1 : 0)),
+                    .is_unplanned = options_.batch_size > 1 && !fits_batch};
+    if (from.consumer) {
+        consumer_state& consumer = consumers_.at(*from.consumer);
+        added.asked_at = consumer.credited_at;
+        added.is_unplanned |= consumer.regained_credit > 0 || !consumer.is_subscribed;
+        consumer.regained_credit = tools::scheduling::saturating_sub(consumer.regained_credit, 1);
+    } else {
+        // A fetch keeps its slot only for a while, and only as long as its queue is served.
+        added.is_unplanned |=
+            time_.now() >= added.asked_at + fetch_timeout || queue.changed_at > added.asked_at;
+    }
+    hand_.emplace(which, added);
+    if (!added.is_unplanned && !came_unasked(added))
+        check_room(added);
     const auto& traits = host_.traits(from.queue);
     if (!is_draining_ && (traits.is_auto_delete || traits.expires))
         coverage_.count(rule::queue_stays);
     active_at_ = time_.now();
 }
 
-void scheduling_rules::on_run_ended(std::size_t slot, bool is_done) {
+void scheduling_rules::on_poll_answered(std::size_t queue) {
+    queue_state& of = queues_[queue];
+    of.is_slow = time_.now() - std::exchange(of.polled_at, never) > slow_answer;
+}
+
+void scheduling_rules::on_probe_answered(std::size_t queue) {
+    queues_[queue].probe_ends_at = std::min(queues_[queue].probe_ends_at, time_.now());
+}
+
+void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
     check_idle_slots();
     const auto size =
         std::ranges::count(hand_, slot, [](const auto& each) { return each.second.slot; });
@@ -49,47 +103,56 @@ void scheduling_rules::on_run_ended(std::size_t slot, bool is_done) {
         if (each.slot != slot)
             continue;
         each.is_running = false;
-        if (!is_done && size > 1) {
+        each.is_refused = status == run_status::not_now;
+        if (status != run_status::done && size > 1) { // each task runs again, alone
             each.slot.reset();
-            is_crowded_ = true;
+            each.is_unplanned = true;
         }
     }
     active_at_ = time_.now();
 }
 
 void scheduling_rules::on_claims_lost(const std::optional<origin>& from) {
-    for (auto& [which, each] : hand_)
-        each.is_unsettled = each.is_unsettled && from.value_or(each.from) != each.from;
+    for (auto& [which, each] : hand_) {
+        if (from.value_or(each.from) != each.from || !std::exchange(each.is_unsettled, false))
+            continue;
+        if (each.from.consumer)
+            ++consumers_.at(*each.from.consumer).regained_credit;
+    }
+    active_at_ = time_.now();
 }
 
 void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
     queues_[queue].is_open = is_open;
-    queues_[queue].opened_at = time_.now();
+    queues_[queue].changed_at = time_.now();
 }
 
 void scheduling_rules::on_paused(std::size_t queue, bool is_paused) {
     queues_[queue].is_paused = is_paused;
+    queues_[queue].changed_at = time_.now();
     if (is_paused && (options_.has_several_queues() || options_.batch_size > 1))
         coverage_.count(rule::pause);
 }
 
-void scheduling_rules::on_breaker(std::size_t queue, bool has_failures, bool is_open) {
-    queues_[queue].has_failures = has_failures;
-    queues_[queue].is_breaker_open = is_open;
-    is_crowded_ = is_crowded_ || has_failures;
+void scheduling_rules::on_breaker(std::size_t queue, std::uint64_t failure_count) {
+    if (std::exchange(queues_[queue].failure_count, failure_count) != failure_count)
+        queues_[queue].changed_at = time_.now();
 }
 
 // --- actions
 
 void scheduling_rules::see(const action::subscribe& what) {
     check(!is_draining_, "a worker that drains starts no consumer");
-    check(consumers_.emplace(what.consumer, what).second, "a consumer is started once");
+    consumer_state& consumer = consumers_[what.consumer];
+    check(!consumer.is_subscribed, "a consumer is started once");
+    consumer = {what.queue, what.prefetch, true, time_.now()};
 }
 
 void scheduling_rules::see(const action::cancel& what) {
-    const auto cancelled = consumers_.extract(what.consumer);
-    check(!cancelled.empty(), "only a consumer that was started is cancelled");
-    const std::size_t queue = cancelled.mapped().queue;
+    consumer_state& consumer = consumers_[what.consumer];
+    check(std::exchange(consumer.is_subscribed, false),
+          "only a consumer that was started is cancelled");
+    const std::size_t queue = consumer.queue;
     if (!queues_[queue].is_open)
         return;
     std::size_t unsettled = 0;
@@ -100,22 +163,37 @@ void scheduling_rules::see(const action::cancel& what) {
         is_working = is_working || (is_own && each.is_running && !each.is_leased);
     }
     const auto& traits = host_.traits(queue);
-    check(is_draining_ || has_consumer(queue) || !(traits.is_auto_delete || traits.expires),
-          "the worker never causes a queue to be deleted");
-    if (!is_draining_ && !queues_[queue].is_breaker_open && !queues_[queue].is_paused &&
-        !may_have_suspects_)
-        coverage_.check(rule::safe_cancel, unsettled >= cancelled.mapped().prefetch);
-    check(!traits.has_single_active_consumer || !is_working,
-          "a single active consumer stays until its task has ended");
+    if (!is_draining_ && (traits.is_auto_delete || traits.expires))
+        coverage_.check(rule::queue_stays, has_consumer(queue));
+    if (!is_draining_ && !is_breaker_open(queue) && !queues_[queue].is_paused && !has_suspect())
+        coverage_.check(rule::safe_cancel, unsettled >= consumer.prefetch);
+    if (traits.has_single_active_consumer)
+        coverage_.check(rule::single_active_consumer, !is_working);
 }
 
-void scheduling_rules::see(const action::fetch& what) const {
+void scheduling_rules::see(const action::poll& what) {
+    queues_[what.queue].polled_at = time_.now();
+}
+
+void scheduling_rules::see(const action::fetch& what) {
     const auto& traits = host_.traits(what.queue);
+    queue_state& queue = queues_[what.queue];
     check(!is_draining_, "a worker that drains fetches nothing");
-    check(!queues_[what.queue].is_paused, "nothing is fetched from a paused queue");
+    check(!queue.is_paused, "nothing is fetched from a paused queue");
     check(!traits.has_single_active_consumer, "no fetch bypasses a single active consumer");
     check(what.count == 1 || !traits.is_auto_delete || has_consumer(what.queue),
           "no temporary consumer causes a queue to be deleted");
+    if (what.is_probe) {
+        queue.probed_at = time_.now();
+        queue.probe_ends_at = time_.now() + fetch_timeout;
+        return;
+    }
+    queue.fetched_at = time_.now();
+    const bool fills_batch = options_.batch_size > 1 && holds([&what](const held_task& each) {
+                                 return each.from.queue == what.queue && each.is_waiting();
+                             });
+    if (!fills_batch)
+        check_strict_order(what.queue);
 }
 
 void scheduling_rules::see(const action::drain& /*what*/) {
@@ -125,26 +203,26 @@ void scheduling_rules::see(const action::drain& /*what*/) {
 
 void scheduling_rules::see(const action::run& what) {
     const held_task& first = hand_.at(what.task);
-    const bool has_waited =
-        options_.prefetches() || first.has_started || first.is_delayed || is_crowded_;
-    if (!has_waited && what.batch.empty() && options_.batch_size == 1) {
-        check_strict_order(first.from.queue);
-        if (how_.is_quick && is_calm() && !needs_consumer(first.from.queue) &&
-            !options_.has_several_queues()) {
-            if (options_.rate.interval.count() > 0)
-                coverage_.count(rule::rate_lead);
-            check(time_.now() <= first.came_at + 200ms,
-                  "a task is taken only when the rate lets it start");
-        }
-    }
+    check_start(first);
     if (host_.traits(first.from.queue).has_single_active_consumer)
         coverage_.count(rule::single_active_consumer);
+    expects_suspects_ =
+        options_.isolates_suspects && options_.retries.is_worn_out(what.lost_runs + 1);
+    for (auto& [which, each] : hand_)
+        if (each.slot == what.slot && which != what.task)
+            each.leave();
     std::vector<number> members = what.batch;
     members.push_back(what.task);
     for (const number each : members) {
         held_task& started = hand_.at(each);
-        started.is_running = started.has_started = true;
+        started_count_ += started.started_at == never ? 1 : 0;
+        started.is_running = true;
+        started.is_suspect = expects_suspects_;
         started.slot = what.slot;
+        started.started_at = time_.now();
+        started.is_unplanned |= is_draining_ && came_unasked(started); // it waits for no turn
+        if (started.is_unplanned)
+            unplanned_start_at_ = time_.now();
     }
     active_at_ = started_at_ = time_.now();
 }
@@ -155,86 +233,175 @@ void scheduling_rules::see(const action::terminate& what) {
 }
 
 void scheduling_rules::see(const action::publish& what) {
-    if (what.message.to == tools::scheduling::destination::work_queue)
-        check(may_go_back(hand_.at(what.task)),
-              "without a crash, a stop or a lost connection no task is copied back");
+    if (what.message.to != tools::scheduling::destination::work_queue)
+        return;
+    held_task& task = hand_.at(what.task);
+    if (!may_go_back(task))
+        coverage_.check(rule::no_copy_back, false);
+    task.leave();
+    active_at_ = time_.now();
 }
 
 void scheduling_rules::see(const action::settle& what) {
-    hand_.at(what.delivery).is_unsettled = false;
+    held_task& task = hand_.at(what.delivery);
+    task.is_unsettled = false;
+    if (task.from.consumer)
+        consumers_.at(*task.from.consumer).credited_at = time_.now();
 }
 
 void scheduling_rules::see(const action::forget& what) {
-    if (hand_.contains(what.delivery) && !may_go_back(hand_.at(what.delivery)))
+    const auto forgotten = hand_.extract(what.delivery);
+    if (!forgotten)
+        return;
+    const held_task& task = forgotten.mapped();
+    if (!may_go_back(task))
         coverage_.count(rule::no_copy_back);
-    hand_.erase(what.delivery);
+    if (task.is_suspect && task.is_waiting()) { // it may have failed, which counts as a start
+        ++started_count_;
+        started_at_ = unplanned_start_at_ = time_.now();
+        expects_suspects_ = options_.isolates_suspects;
+    }
     active_at_ = time_.now();
+}
+
+void scheduling_rules::see(const tools::scheduling::task_event& event) {
+    using enum tools::scheduling::event_kind;
+    if (event.kind != runs_already && event.kind != known_as_done)
+        return;
+    for (auto& [which, each] : std::views::reverse(hand_)) {
+        if (each.is_waiting() && std::to_string(each.task) == event.task_id) {
+            each.is_recognized = true;
+            return;
+        }
+    }
+}
+
+void scheduling_rules::on_quiet() {
+    check_idle_slots();
+    const bool is_isolating = has_suspect();
+    for (auto& [which, each] : hand_) {
+        const bool is_held_up = is_isolating || !is_served(each.from.queue);
+        each.is_unplanned |= each.is_waiting() && is_held_up;
+    }
+}
+
+std::size_t scheduling_rules::consumer_count() const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(consumers_ | std::views::values, &consumer_state::is_subscribed));
 }
 
 // --- rules
 
-void scheduling_rules::on_quiet() const {
-    check_idle_slots();
+void scheduling_rules::check_room(const held_task& added) const {
+    const auto counts = [&](const held_task& each) {
+        // A consumer with a large prefetch gets new credit when a delivery is leased or lost, and
+        // the acknowledgements of ended runs are gathered for a moment.
+        if (options_.prefetches() && (!each.is_unsettled || (each.slot && !each.is_running)))
+            return false;
+        if (each.slot)
+            return !each.is_unplanned || each.started_at < added.asked_at;
+        return each.is_waiting() && !each.is_unplanned && !came_unasked(each);
+    };
+    coverage_.check(rule::room, used_slot_count(counts) <= options_.prefetch / options_.batch_size);
 }
 
-void scheduling_rules::check_room() const {
-    if (!is_calm() || is_crowded_ || may_have_suspects_ || host_.has_had_trouble_lately())
+void scheduling_rules::check_idle_slots() const {
+    const auto is_running = [](const held_task& each) { return each.slot.has_value(); };
+    if (used_slot_count(is_running) >= options_.slot_count)
         return;
-    // A consumer with a large prefetch gets new credit when a lease replaces a delivery.
-    const auto is_leased = [](const auto& each) { return each.second.is_leased; };
-    const auto leased = options_.prefetches() ? std::ranges::count_if(hand_, is_leased) : 0;
-    coverage_.check(rule::room, used_slot_count(false) <= options_.prefetch / options_.batch_size +
-                                                              static_cast<std::size_t>(leased));
+    const bool is_unreserved = has_unreserved_slot();
+    for (const auto& [which, each] : hand_)
+        if (each.is_waiting() && !each.is_delayed && (is_unreserved || !came_unasked(each)))
+            check_idle_slot(each.from.queue, each.came_at);
+    for (std::size_t queue = 0; queue < queues_.size() && is_unreserved; ++queue)
+        check_ready_task(queue, host_.ready_since(queue));
+}
+
+/// A single active consumer takes one task at a time, and another worker may have the active one.
+void scheduling_rules::check_ready_task(std::size_t queue, time_point ready_at) const {
+    const auto blocks_consumer = [this, queue](const held_task& each) {
+        return each.from.queue == queue && each.is_unsettled && each.from.consumer &&
+               !consumers_.at(*each.from.consumer).is_subscribed;
+    };
+    if (holds(blocks_consumer)) // a cancelled consumer starts again once its tasks are settled
+        return;
+    if (!host_.traits(queue).has_single_active_consumer)
+        check_idle_slot(queue, ready_at);
+    else if (!holds([queue](const held_task& each) { return each.from.queue == queue; }))
+        check_idle_slot(queue, std::max(ready_at, host_.sole_consumer_since(queue)));
 }
 
 /// The worker has not changed since `active_at_`. So if it has a free slot now, it had one then.
-void scheduling_rules::check_idle_slots() const {
-    if (!how_.is_quick || !is_calm() || may_have_suspects_ || is_draining_ ||
-        used_slot_count(true) >= options_.slot_count)
+void scheduling_rules::check_idle_slot(std::size_t queue, time_point ready_at) const {
+    if (is_draining_ || has_suspect() || (expects_suspects_ && !hand_.empty()))
         return;
-    const auto is_delayed = [](const auto& each) {
-        return each.second.is_delayed && !each.second.has_started;
-    };
-    if (options_.rate.interval.count() > 0 && std::ranges::any_of(hand_, is_delayed))
+    const auto is_delayed = [](const held_task& each) { return each.is_delayed && !each.slot; };
+    if (options_.rate.interval.count() > 0 && holds(is_delayed))
         return; // such a task has reserved the next start, too
     const auto rate_time = options_.rate.interval * static_cast<std::int64_t>(options_.batch_size);
-    const auto limit = options_.polling.idle + options_.batch_wait + 4s;
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
-        if (!can_serve(queue))
-            continue;
-        time_point ready_at = host_.ready_since(queue);
-        if (host_.traits(queue).has_single_active_consumer)
-            ready_at = never; // another consumer may be the active one
-        for (const auto& [which, each] : hand_)
-            if (each.from.queue == queue && !each.has_started && !each.is_delayed)
-                ready_at = std::min(ready_at, each.came_at);
-        const time_point since = std::max({ready_at, active_at_, started_at_ + rate_time,
-                                           queues_[queue].opened_at, host_.available_since(queue)});
-        if (since > time_.now())
-            continue;
-        coverage_.check(rule::idle_slot, time_.now() - limit <= since);
-        if (is_polled_at_real_intervals())
-            coverage_.count(rule::idle_slot_real_polling);
+    time_point since =
+        std::max({ready_at, active_at_, started_at_ + rate_time, served_since(queue)});
+    for (const queue_state& each : queues_) // a probe reserves a slot
+        since = std::max(since, each.probe_ends_at);
+    if (since > time_.now())
+        return;
+    const bool polls = options_.has_several_queues() || options_.batch_size > 1;
+    const duration limit =
+        idle_time_max + network_time_ + options_.batch_wait + (polls ? options_.polling.idle : 0ms);
+    coverage_.check(rule::idle_slot, time_.now() <= since + limit);
+    if (options_.has_several_queues() && !needs_consumer(queue) &&
+        options_.polling.idle == tools::scheduling::poll_intervals{}.idle)
+        coverage_.count(rule::idle_slot_real_polling);
+}
+
+/// A slot goes to `queue` now.
+void scheduling_rules::check_strict_order(std::size_t queue) const {
+    if (!options_.is_strict)
+        return;
+    const time_point known_until = time_.now() - lead_max - network_time_;
+    for (std::size_t higher = 0; higher < queue; ++higher) {
+        const bool is_passed_over = queues_[higher].is_slow && queues_[higher].polled_at != never;
+        if (!is_passed_over && !needs_consumer(higher) && served_since(higher) <= known_until)
+            coverage_.check(rule::strict_order,
+                            host_.ready_since(higher, options_.batch_size) > known_until);
     }
 }
 
-void scheduling_rules::check_strict_order(std::size_t queue) const {
-    if (!options_.is_strict || !how_.is_quick || !is_calm() || host_.has_had_trouble_lately())
+/// A task that was taken for a slot starts at once, unless it has to fill a batch or to give way.
+void scheduling_rules::check_start(const held_task& task) const {
+    if (options_.prefetches() || options_.batch_size > 1 || task.is_delayed ||
+        task.started_at != never)
         return;
-    for (std::size_t higher = 0; higher < queue; ++higher)
-        if (can_serve(higher) && !needs_consumer(higher))
-            coverage_.check(rule::strict_order, host_.ready_since(higher) > time_.now() - 600ms);
+    if (came_unasked(task)) {
+        if (!task.is_suspect && !is_draining_ && input_.usable_since() <= time_.now())
+            check_strict_order(task.from.queue);
+        return;
+    }
+    if (task.is_unplanned || unplanned_start_at_ >= task.asked_at ||
+        input_.awake_since() >= task.came_at)
+        return;
+    check(time_.now() <= task.came_at + lead_max, "a task that is taken for a slot starts at once");
+    if (options_.rate.interval.count() > 0)
+        coverage_.count(rule::rate_lead);
+    if (!task.is_probed && input_.usable_since() <= task.asked_at)
+        check_strict_order(task.from.queue);
 }
 
-std::size_t scheduling_rules::used_slot_count(bool with_all_delayed) const {
+// --- state
+
+bool scheduling_rules::holds(const task_filter& is_wanted) const {
+    return std::ranges::any_of(hand_ | std::views::values, is_wanted);
+}
+
+std::size_t scheduling_rules::used_slot_count(const task_filter& counts) const {
     std::set<std::size_t> busy;
     std::vector<std::size_t> waiting(queues_.size());
     for (const auto& [which, each] : hand_) {
-        const bool came_unasked = each.from.consumer && needs_consumer(each.from.queue);
+        if (!counts(each))
+            continue;
         if (each.slot)
             busy.insert(*each.slot);
-        else if ((each.is_delayed && with_all_delayed) ||
-                 (!came_unasked && !each.is_postponed && !queues_[each.from.queue].is_breaker_open))
+        else
             ++waiting[each.from.queue];
     }
     std::size_t count = busy.size();
@@ -243,30 +410,70 @@ std::size_t scheduling_rules::used_slot_count(bool with_all_delayed) const {
     return count;
 }
 
+bool scheduling_rules::has_unreserved_slot() const {
+    const auto counts = [this](const held_task& each) {
+        // A task that waits for its turn or for its breaker leaves the slots to the others.
+        const bool gives_way = came_unasked(each) || is_breaker_open(each.from.queue);
+        return !each.is_recognized && (!each.is_waiting() || each.is_delayed || !gives_way);
+    };
+    const auto is_new = [](const held_task& each) { return each.started_at == never; };
+    const auto new_count = std::ranges::count_if(hand_ | std::views::values, is_new);
+    return used_slot_count(counts) < options_.slot_count &&
+           started_count_ + static_cast<std::uint64_t>(new_count) <
+               options_.task_count_max.value_or(UINT64_MAX);
+}
+
+bool scheduling_rules::has_suspect() const {
+    return holds([](const held_task& each) { return each.is_suspect && !each.is_recognized; });
+}
+
+/// A copy records the crash of a redelivered task, and a suspect clears the worker of other tasks.
+bool scheduling_rules::may_go_back(const held_task& task) const {
+    const bool is_overdue = time_.now() >= task.came_at + options_.ack_deadline * 4 / 5;
+    const bool has_started = task.started_at != never;
+    return is_draining_ || is_overdue || task.is_refused || (!task.slot && has_suspect()) ||
+           (!has_started && (task.is_redelivered || queues_[task.from.queue].is_paused));
+}
+
 bool scheduling_rules::needs_consumer(std::size_t queue) const {
     const auto& traits = host_.traits(queue);
     return traits.expires || traits.has_single_active_consumer ||
            (traits.is_auto_delete && !options_.has_several_queues());
 }
 
+bool scheduling_rules::came_unasked(const held_task& task) const {
+    return task.from.consumer && needs_consumer(task.from.queue);
+}
+
 bool scheduling_rules::has_consumer(std::size_t queue) const {
-    return std::ranges::any_of(consumers_,
-                               [queue](const auto& each) { return each.second.queue == queue; });
+    return std::ranges::any_of(consumers_, [queue](const auto& each) {
+        return each.second.is_subscribed && each.second.queue == queue;
+    });
 }
 
-bool scheduling_rules::can_serve(std::size_t queue) const {
-    return queues_[queue].is_open && !queues_[queue].has_failures &&
-           host_.available_since(queue) <= time_.now();
+bool scheduling_rules::is_breaker_open(std::size_t queue) const {
+    const std::uint64_t failure_count = queues_[queue].failure_count;
+    return failure_count > 0 && failure_count >= options_.breaker_threshold;
 }
 
-bool scheduling_rules::may_go_back(const held_task& task) const {
-    return !is_calm() || time_.now() >= task.came_at + options_.ack_deadline / 2 ||
-           may_have_suspects_;
+/// After a failure, the breaker allows only as many tasks as may still fail before it opens.
+bool scheduling_rules::is_served(std::size_t queue) const {
+    const queue_state& of = queues_[queue];
+    if (of.is_paused)
+        return false;
+    if (of.failure_count == 0)
+        return true;
+    const auto held =
+        std::ranges::count(hand_, queue, [](const auto& each) { return each.second.from.queue; });
+    return of.failure_count + static_cast<std::uint64_t>(held) < options_.breaker_threshold;
 }
 
-bool scheduling_rules::is_polled_at_real_intervals() const {
-    return options_.has_several_queues() &&
-           options_.polling.idle == tools::scheduling::poll_intervals{}.idle;
+time_point scheduling_rules::served_since(std::size_t queue) const {
+    if (!queues_[queue].is_open || !is_served(queue))
+        return never;
+    const time_point relieved_at = queues_[queue].failure_count > 0 ? active_at_ : time_point{};
+    return std::max({queues_[queue].changed_at, relieved_at, host_.available_since(queue),
+                     input_.usable_since()});
 }
 
 void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage) {

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -9,35 +10,39 @@
 #include <scheduler/scheduler.hpp>
 
 #include <simulation/tasks/broker.hpp>
+#include <simulation/tasks/line.hpp>
 
 namespace taskwire::simulation::tasks {
 
 /// Checks one worker against the rules for taking tasks in tools/docs/scheduling.md. Like
-/// `conduct`, it sees only the scheduler's inputs and actions.
+/// `conduct`, it sees only the scheduler's inputs and actions. An exemption belongs to a task or a
+/// queue, and ends with its cause.
 class scheduling_rules {
   public:
     using number = tools::scheduling::delivery_number;
-    struct setting {
-        bool is_calm = false;  ///< no crash, stop or lost connection happens
-        bool is_quick = false; ///< calm, and the worker learns at once what happens in the broker
-    };
 
+    /// `input`: the connection over which the worker takes tasks.
     scheduling_rules(surroundings& all, const task_book& book, const broker& host,
-                     const tools::scheduling::scheduler_options& options, setting how);
+                     const line& input, const tools::scheduling::scheduler_options& options);
 
     // inputs
-    void on_delivery(number which, const tools::scheduling::origin& from, const message& what);
-    void on_postponed(number which) { hand_.at(which).is_postponed = true; }
-    void on_run_ended(std::size_t slot, bool is_done);
+    void on_delivery(number which, const tools::scheduling::origin& from, const message& what,
+                     bool is_probed);
+    void on_poll_answered(std::size_t queue);
+    void on_probe_answered(std::size_t queue);
+    void on_postponed(number which) { hand_.at(which).leave(); }
+    void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
     void on_paused(std::size_t queue, bool is_paused);
-    void on_breaker(std::size_t queue, bool has_failures, bool is_open);
+    /// `failure_count`: as the breaker counts; 0 if it is off.
+    void on_breaker(std::size_t queue, std::uint64_t failure_count);
 
     // actions
     void see(const tools::scheduling::action::subscribe& what);
     void see(const tools::scheduling::action::cancel& what);
-    void see(const tools::scheduling::action::fetch& what) const;
+    void see(const tools::scheduling::action::poll& what);
+    void see(const tools::scheduling::action::fetch& what);
     void see(const tools::scheduling::action::drain& what);
     void see(const tools::scheduling::action::run& what);
     void see(const tools::scheduling::action::terminate& what);
@@ -45,59 +50,101 @@ class scheduling_rules {
     void see(const tools::scheduling::action::settle& what);
     void see(const tools::scheduling::action::lease& what) { hand_.at(what.task).is_leased = true; }
     void see(const tools::scheduling::action::forget& what);
+    void see(const tools::scheduling::task_event& event);
     void see(const auto&) const {}
 
     /// The scheduler has no more actions.
-    void on_quiet() const;
-    std::size_t consumer_count() const { return consumers_.size(); }
+    void on_quiet();
+    std::size_t consumer_count() const;
 
   private:
     struct held_task {
+        std::uint32_t task = 0;
         tools::scheduling::origin from;
         time_point came_at;
+        time_point asked_at; ///< by its fetch, or by the credit of its consumer
         bool is_delayed = false;
-        bool is_postponed = false; ///< only its acknowledgement is left
+        bool is_probed = false;
+        bool is_redelivered = false;
+        /// It may have one crash left, and then runs alone; or none, and then fails without a run.
+        bool is_suspect = false;
+        /// It needs a slot that the worker could not reserve for it, and may take another task's.
+        bool is_unplanned = false;
+        bool is_recognized = false; ///< as a task that runs here or is done
+        bool is_leaving = false;    ///< only its copy or its acknowledgement is left
+        bool is_refused = false;    ///< by the runner, so it goes back
         bool is_unsettled = true;
         bool is_leased = false;
         bool is_running = false;
-        bool has_started = false;
         std::optional<std::size_t> slot = {};
+        time_point started_at = never;
+
+        bool is_waiting() const { return !slot && !is_leaving && !is_recognized; }
+        void leave() {
+            slot.reset();
+            is_leaving = true;
+        }
+    };
+    struct consumer_state {
+        std::size_t queue = 0;
+        std::size_t prefetch = 1;
+        bool is_subscribed = false;
+        time_point credited_at = {};
+        /// Credit that a lost channel has given back, whatever the worker's room was.
+        std::size_t regained_credit = 0;
     };
     struct queue_state {
         bool is_open = true;
-        time_point opened_at = {};
-        bool has_failures = false;
-        bool is_breaker_open = false;
         bool is_paused = false;
+        std::uint64_t failure_count = 0;
+        time_point changed_at = {};   ///< one of those three
+        time_point polled_at = never; ///< while the answer is outstanding
+        bool is_slow = false; ///< its last answer was, so the worker does not wait for the next
+        time_point fetched_at = {};
+        time_point probed_at = {};
+        time_point probe_ends_at = {};
     };
+    using task_filter = std::function<bool(const held_task&)>;
 
-    void check_room() const;
+    void check_room(const held_task& added) const;
     void check_idle_slots() const;
+    void check_ready_task(std::size_t queue, time_point ready_at) const;
+    void check_idle_slot(std::size_t queue, time_point ready_at) const;
     void check_strict_order(std::size_t queue) const;
-    /// Those that run a task or are reserved for one that the worker has taken.
-    std::size_t used_slot_count(bool with_all_delayed) const;
-    /// With several queues, such a queue has a consumer whatever the worker's room is.
-    bool needs_consumer(std::size_t queue) const;
-    bool has_consumer(std::size_t queue) const;
-    bool can_serve(std::size_t queue) const;
+    void check_start(const held_task& task) const;
+
+    bool holds(const task_filter& is_wanted) const;
+    /// The slots that tasks for which `counts` holds are in, or will need.
+    std::size_t used_slot_count(const task_filter& counts) const;
+    bool has_unreserved_slot() const;
+    bool has_suspect() const;
     bool may_go_back(const held_task& task) const;
-    bool is_polled_at_real_intervals() const;
-    bool is_calm() const { return how_.is_calm && !host_.has_closed_connection(); }
+    /// Such a queue has a consumer whatever the worker's room is.
+    bool needs_consumer(std::size_t queue) const;
+    bool came_unasked(const held_task& task) const;
+    bool has_consumer(std::size_t queue) const;
+    bool is_breaker_open(std::size_t queue) const;
+    /// False if a pause or the breaker may keep a further task of that queue from starting.
+    bool is_served(std::size_t queue) const;
+    /// Since when the worker can and may take a task of that queue; in the future if it cannot.
+    time_point served_since(std::size_t queue) const;
 
     const timeline& time_;
     rule_coverage& coverage_;
+    duration network_time_; ///< what the latency may add to a time limit
     const task_book& book_;
     const broker& host_;
+    const line& input_;
     const tools::scheduling::scheduler_options& options_;
-    setting how_;
     std::map<number, held_task> hand_;
-    std::map<std::size_t, tools::scheduling::action::subscribe> consumers_;
+    std::map<std::size_t, consumer_state> consumers_;
     std::vector<queue_state> queues_;
-    time_point active_at_; ///< when a slot was last taken or freed
+    time_point active_at_;            ///< when a slot was last taken or freed
+    std::uint64_t started_count_ = 0; ///< for --max-tasks
     time_point started_at_ = {};
-    /// Tasks that cannot share a run, or that a breaker has held up, compete for the slots.
-    bool is_crowded_ = false;
-    bool may_have_suspects_ = false;
+    time_point unplanned_start_at_ = {};
+    /// The last task to start was a suspect, so the worker takes one task at a time.
+    bool expects_suspects_ = false;
     bool is_draining_ = false;
 };
 

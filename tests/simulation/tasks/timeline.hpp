@@ -96,6 +96,8 @@ class process {
         address().after(pause, std::move(what));
     }
     void suspend(duration pause) { state_->awake_at = std::max(state_->awake_at, now() + pause); }
+    /// In the future while it is suspended.
+    time_point awake_since() const { return state_->awake_at; }
 
   private:
     timeline& time_;

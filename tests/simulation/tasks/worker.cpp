@@ -59,7 +59,6 @@ std::string describe(const worker_options& how) {
     add("batch_wait_ms", scheduling.batch_wait.count());
     add("stay_open", how.stays_open);
     add("prefetch", scheduling.prefetch);
-    add("calm", how.setting.is_calm);
     add("queues", scheduling.weights.size());
     add("strict", scheduling.is_strict);
     add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
@@ -82,22 +81,45 @@ worker::worker(surroundings& all, broker& host, task_book& book, worker_options 
       on_death_(std::move(on_death)),
       self_(all.time),
       input_(
-          all, self_, host, [this] { on_open(); }, [this] { on_lost(); }),
-      output_(all, self_, host, {}, {}),
+          all, self_, host, [this] { on_open(); }, [this] { on_lost(); }, [this] { note_fault(); }),
+      output_(all, self_, host, {}, {}, [this] { note_fault(); }),
       scheduler_(options_.scheduling),
       lifecycle_(scheduler_, options_.lifecycle, all.time.now()),
       end_judge_(all.time, options_.lifecycle, options_.scheduling),
       judge_(all, book, options_.scheduling, end_judge_),
-      rules_(all, book, host, options_.scheduling, options_.setting),
+      rules_(all, book, host, input_, options_.scheduling),
       fetch_channels_(options_.scheduling.queue_count()) {
     open_children();
     if (options_.paused_queue)
         set_paused(*options_.paused_queue, true);
 }
 
+void worker::suspend(duration pause) {
+    self_.suspend(pause);
+    note_fault();
+    input_.note_fault(self_.awake_since());
+    output_.note_fault(self_.awake_since());
+}
+
+void worker::on_process_end() {
+    if (!has_exited_ || !input_.is_intact() || !output_.is_intact())
+        note_fault();
+}
+
+void worker::note_fault() {
+    for (const auto& [number, each] : taken_)
+        book_.on_fault(each.what.task);
+    for (const std::string& each : leases_)
+        if (host_.has(each))
+            book_.on_fault(book_.leases().at(each));
+}
+
 void worker::on_delivery(const task_channel& by, const delivery& next) {
     idle_since_.reset();
     message what = next.what;
+    const bool has_waited_for_worker = self_.now() == self_.awake_since();
+    if (has_waited_for_worker || is_lost_ || !input_.is_intact() || !output_.is_intact())
+        book_.on_fault(what.task);
     tools::scheduling::task_facts facts{
         .id = options_.has_command ? std::to_string(what.task) : "",
         .identity = {.id = book_.plan(what.task).has_id ? std::to_string(what.task) : "",
@@ -128,10 +150,9 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
         all_.tell(options_.name, "gets task " + std::to_string(what.task) + " of queue " +
                                      std::to_string(by.from.queue) + " as " + std::to_string(task));
     }
-    judge_.on_delivery(task, by.from, what);
-    if (by.over == &output_)
-        judge_.on_probed(what.task);
-    rules_.on_delivery(task, by.from, what);
+    const bool is_probed = by.over == &output_;
+    judge_.on_delivery(task, by.from, what, is_probed);
+    rules_.on_delivery(task, by.from, what, is_probed);
     taken_.emplace(task, taken_task{what, by, next.number});
     carry_out();
 }
@@ -203,13 +224,18 @@ void worker::execute(const action::settle& what) {
     line& over = *task.by.over;
     const bool is_valid = std::ranges::count(over.channels(), task.by.session) > 0;
     const auto which = what.delivery;
+    const bool is_blocked = &over == &output_ && host_.has_alarm(); // perhaps beyond the exit
+    if (is_blocked || (what.requeues && !options_.may_publish))
+        book_.on_fault(task.what.task);
     if (is_valid)
         over.send([&host = host_, by = task.by.session, tag = task.tag, what] {
             what.requeues ? host.requeue(by, tag) : host.ack(by, tag);
         });
     if (what.reports_sent)
-        self_.after(0s, [this, which, is_valid] {
-            scheduler_.on_ack_sent(which, is_valid, is_valid, self_.now());
+        self_.after(0s, [this, which, is_valid, &over, session = over.session()] {
+            // The library never reports a lost connection ahead of an ack that it has sent.
+            const bool is_sent = is_valid && over.session() == session;
+            scheduler_.on_ack_sent(which, is_sent, is_valid, self_.now());
             carry_out();
         });
     if (what.reports_received)
@@ -229,6 +255,9 @@ void worker::execute(const action::forget& what) {
 
 void worker::execute(const action::publish& request) {
     const tools::scheduling::outgoing& what = request.message;
+    // The worker does not wait for the end of the alarm, but the message still arrives then.
+    if (host_.has_alarm() && (what.to == destination::work_queue || judge_.is_draining()))
+        book_.on_fault(taken_.at(request.task).what.task);
     if (what.result)
         return send_result(request);
     message copy = taken_.at(request.task).what;
@@ -256,9 +285,11 @@ void worker::execute(const action::publish& request) {
                 has_way && (queue == broker::tasks || !host.is_full()) && host.publish(queue, copy);
         },
         [=, this](bool is_answered) {
+            const bool is_kept = is_answered && *is_routed;
+            if (!is_kept)
+                book_.on_fault(copy.task);
             if (!scheduler_.awaits_confirm(request.number))
                 return;
-            const bool is_kept = is_answered && *is_routed;
             if (is_kept && what.to == destination::failed_queue)
                 book_.on_kept(copy.task, attempt, what.lost_runs);
             judge_.on_copied(request.task, is_kept);
@@ -288,9 +319,14 @@ void worker::execute(const tools::scheduling::task_event& event) {
     using kind = tools::scheduling::event_kind;
     lifecycle_.on_event(event);
     if (const auto queue = event.queue)
-        rules_.on_breaker(*queue, judge_.has_failures(*queue), judge_.is_breaker_open(*queue));
+        rules_.on_breaker(*queue, judge_.failure_count(*queue));
     if (event.kind == kind::dropped)
         book_.on_dropped(static_cast<std::uint32_t>(std::stoul(event.task_id)));
+    const bool stops_at_failure =
+        event.kind == kind::over && event.end.outcome == task_outcome::handed_back &&
+        options_.scheduling.retries.at_end == tools::scheduling::failure_action::stop;
+    if (options_.has_command && (event.kind == kind::overdue || stops_at_failure))
+        book_.on_fault(static_cast<std::uint32_t>(std::stoul(event.task_id)));
     if (event.kind == kind::over && event.end.outcome == task_outcome::failed)
         end_judge_.on_failed();
     if (event.kind == kind::over && !is_finished(event.end.outcome))

@@ -26,7 +26,6 @@ struct worker_options {
     std::string name;
     tools::scheduling::scheduler_options scheduling;
     tools::scheduling::lifecycle_options lifecycle;
-    scheduling_rules::setting setting;
     bool has_command = true; ///< else it writes the bodies to its reader
     bool stays_open = false;
     bool counts_deliveries = true; ///< the queue of tasks does
@@ -53,10 +52,9 @@ class worker {
     worker(surroundings& all, broker& host, task_book& book, worker_options options,
            timeline::action on_death);
 
-    void suspend(duration pause) {
-        self_.suspend(pause);
-        judge_.on_suspended();
-    }
+    void suspend(duration pause);
+    /// Its process is about to go, in order or not.
+    void on_process_end();
     /// True if it would only poll from now on.
     bool is_at_rest() const;
     /// Nothing more will happen.
@@ -100,6 +98,8 @@ class worker {
     // worker.cpp
     void carry_out();
     void judge_quiet();
+    /// Tells the book that a fault has hit the tasks that this worker holds or has leased.
+    void note_fault();
     bool takes_tasks() const;
     void wake_at(time_point when, time_point& armed_for, timeline::action what);
     void on_delivery(const task_channel& by, const delivery& next);
@@ -187,6 +187,7 @@ class worker {
     bool is_busy_ = false;
     bool is_stopped_ = false;
     bool is_dead_ = false;
+    bool has_exited_ = false; ///< in order
 };
 
 } // namespace taskwire::simulation::tasks

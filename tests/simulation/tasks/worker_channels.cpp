@@ -154,6 +154,7 @@ void worker::execute(const action::poll& what) {
     const auto counts = std::make_shared<tools::queue_counts>();
     input_.call([&host = host_, counts, what] { *counts = host.count(what.queue); },
                 [=, this](bool is_answered) {
+                    rules_.on_poll_answered(what.queue);
                     scheduler_.on_polled(what.queue,
                                          is_answered ? std::optional(*counts) : std::nullopt,
                                          self_.now());
@@ -178,6 +179,8 @@ void worker::execute(const action::fetch& what) {
     ++fetch_count_;
     const auto finish = [this, what](std::optional<std::uint32_t> ready) {
         --fetch_count_;
+        if (what.is_probe)
+            rules_.on_probe_answered(what.queue);
         scheduler_.on_fetched(what, ready, self_.now());
         carry_out();
     };
@@ -185,9 +188,14 @@ void worker::execute(const action::fetch& what) {
         return self_.after(0s, [finish] { finish({}); });
     const task_channel on = channel_for(what);
     const auto ready = std::make_shared<std::optional<std::uint32_t>>();
-    const auto request = [&host = host_, on, what, ready,
+    const auto request = [&all = all_, &host = host_, on, what, ready,
+                          awake_at = self_.awake_since(),
                           to = on.session == 0 ? broker::consumer{} : receiver(on)] {
-        *ready = host.get(on.session, to, what.count, what.is_probe);
+        *ready = host.get(on.session, to, what.count);
+        // For a while the worker may still trust a count from before the outage.
+        if (!*ready &&
+            all.time.now() >= std::max(host.unavailable_since(what.queue), awake_at) + 3s)
+            all.coverage.check(rule::leaderless_queue, what.is_probe);
     };
     on.over->call(request, [=, this](bool is_answered) {
         if (!is_answered || *ready)

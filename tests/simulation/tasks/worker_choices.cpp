@@ -22,7 +22,7 @@ void draw_scheduling(worker_options& own, dice& roll) {
         scheduling.batch_wait = milliseconds{roll.between(0, 3'000)};
     }
     scheduling.prefetch = scheduling.slot_count * scheduling.batch_size;
-    if (roll.chance(97)) // the real intervals make a seed ten times as expensive
+    if (roll.chance(97)) // the real intervals make a long seed ten times as expensive
         scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
 }
 

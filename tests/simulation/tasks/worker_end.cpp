@@ -144,6 +144,9 @@ void worker::close(int steps_left) {
     end_judge_.on_exit(lifecycle_.exit_status(), judge_.has_left_work(),
                        judge_.is_any_breaker_open());
     const auto die = [this] {
+        has_exited_ = true;
+        input_.on_exit();
+        output_.on_exit();
         if (!std::exchange(is_dead_, true))
             on_death_();
     };

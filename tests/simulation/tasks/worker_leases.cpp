@@ -16,8 +16,10 @@ void worker::execute(const action::lease& what) {
     copy.delay = what.copy.delay;
     copy.lost_runs = what.copy.lost_runs;
     copy.is_marked = true;
-    if (what.operation == step::declare)
+    if (what.operation == step::declare) {
         answer->queue = leases_.emplace_back("lease." + std::to_string(all_.roll.next()));
+        book_.on_leased(copy.task, answer->queue);
+    }
     const auto time = options_.scheduling.lease_time;
     output_.call(
         [=, &host = host_, by = output_.session()] {
@@ -39,6 +41,8 @@ void worker::execute(const action::lease& what) {
         },
         [=, this](bool is_answered) {
             answer->has_failed = answer->has_failed || !is_answered;
+            if (answer->has_failed)
+                book_.on_fault(copy.task);
             scheduler_.on_lease_answer(what.lease, *answer, self_.now());
             carry_out();
         });

@@ -34,7 +34,9 @@ void worker::send_result(const tools::scheduling::action::publish& request) {
                 is_reply ? book.on_replied(task, is_success(*what.result))
                          : book.on_chained(task, what.position);
         },
-        [this, number = request.number, answer](bool is_answered) {
+        [this, number = request.number, task, answer](bool is_answered) {
+            if (!is_answered || *answer != publish_result::confirmed)
+                book_.on_fault(task);
             if (!scheduler_.awaits_confirm(number))
                 return;
             const publish_result result = is_answered ? *answer : publish_result::failed;

@@ -20,6 +20,8 @@ void worker::open_children() {
 }
 
 void worker::execute(const action::drain& /*what*/) {
+    if (host_.has_alarm()) // it will not wait for the messages that are blocked
+        note_fault();
     for (long_lived_child& each : children_)
         each.drain();
 }
@@ -86,11 +88,8 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
     for (const task_number each : members) {
         const message& what = taken_.at(each).what;
         const auto& plan = book_.plan(what.task);
-        if (plan.is_deadly) {
-            for (const std::string& lease : leases_)
-                host_.orphan(lease);
+        if (plan.is_deadly)
             return on_death_();
-        }
         if (what.attempt <= plan.failure_count)
             return end_command(slot,
                                {.status = run_status::failed, .exit_status = plan.exit_status});
@@ -123,7 +122,7 @@ void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how,
         for (const task_number each : members)
             book_.on_stopped(taken_.at(each).what.task);
     judge_.on_run_ended(slot, how);
-    rules_.on_run_ended(slot, how.status == run_status::done);
+    rules_.on_run_ended(slot, how.status);
     scheduler_.on_runs_ended({&slot, 1}, how, self_.now());
     carry_out();
 }
@@ -141,7 +140,7 @@ void worker::on_written() {
     for (const std::size_t slot : written) {
         book_.on_done(taken_.at(runs_.extract(slot).mapped().tasks.front()).what.task);
         judge_.on_run_ended(slot, {});
-        rules_.on_run_ended(slot, true);
+        rules_.on_run_ended(slot, run_status::done);
         end_judge_.on_task();
     }
     scheduler_.on_runs_ended(written, {}, self_.now());

@@ -61,17 +61,18 @@ class task_world {
                                        may_end(), scheduling.weights.size());
         if (options_.has_command && scheduling.batch_size == 1 && seed % 4 == 3)
             tasks::add_results(plans, roll, is_peace());
+        if (tasks::are_short(plans, scheduling.retries.delays))
+            scheduling.polling = {}; // the real intervals are affordable
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
         const bool has_pause = seed % 7 == 4;
-        options_.setting.is_calm = fault_count_ == 0 && !has_pause && !book_->has_deadly() &&
-                                   (options_.has_command || options_.stumble_percent == 0);
-        options_.setting.is_quick = all_.latency_max < 30ms;
+        const auto is_deadly = &tasks::task_plan::is_deadly;
+        is_calm_ = fault_count_ == 0 && !has_pause && std::ranges::none_of(plans, is_deadly) &&
+                   (options_.has_command || options_.stumble_percent == 0);
         host_ = std::make_unique<tasks::broker>(
-            all_, *book_,
-            tasks::broker::settings{options_.setting.is_calm, options_.counts_deliveries,
-                                    roll.chance(50), ack_deadline, draw_rung_time_max(),
-                                    draw_traits()});
+            all_.time, *book_,
+            tasks::broker::settings{options_.counts_deliveries, roll.chance(50), ack_deadline,
+                                    draw_rung_time_max(), draw_traits()});
         std::vector<std::string> rungs;
         for (const auto each : tools::with_delay_queue_times(scheduling.retries.delays.times)) {
             rungs.push_back(tasks::rung_of(each));
@@ -97,16 +98,16 @@ class task_world {
             check(++events < events_max, "nobody spins");
         }
         const auto& scheduling = options_.scheduling;
-        const bool in_peace = is_peace() && !host_->has_closed_connection();
         check(host_->is_idle(), "all tasks leave their queues");
         const bool are_alone = scheduling.prefetch == 1 && !scheduling.has_several_queues();
-        book_->judge(in_peace, are_alone, scheduling.retries);
+        book_->judge(is_peace() && are_alone, scheduling.retries);
         if (scheduling.has_several_queues() && !scheduling.is_strict && scheduling.slot_count == 1)
             tasks::check_first_turns(scheduling, all_.coverage);
         for (const auto& each : workers_)
             each->judge();
-        if (in_peace && host_->has_had_leases())
-            all_.coverage.check(tasks::rule::lease_is_deleted, !host_->has_leases());
+        for (const auto& [name, task] : book_->leases())
+            if (!book_->has_met_fault(task))
+                all_.coverage.check(tasks::rule::lease_is_deleted, !host_->has(name));
         return {all_.log.hash(), events, all_.time.now() - begin, all_.coverage.judged()};
     }
 
@@ -140,7 +141,7 @@ class task_world {
         auto& roll = all_.roll;
         const auto draw_time = [&roll] { return roll.between(duration{0}, duration{20s}); };
         // A task that is handed back during an alarm can end up in its queue twice.
-        if (has_alarms_ && (options_.setting.is_calm || !is_peace()))
+        if (has_alarms_ && (is_calm_ || !is_peace()))
             plan(draw_time() / 4, [this, time = draw_time()] {
                 all_.tell("the broker", "has an alarm");
                 host_->raise_alarm(time);
@@ -226,6 +227,7 @@ class task_world {
         if (!workers_[number])
             return;
         all_.tell("worker " + std::to_string(number), "dies");
+        workers_[number]->on_process_end();
         workers_[number].reset();
         all_.time.after(all_.roll.between(duration{100ms}, duration{3s}),
                         [this, number] { start(number); });
@@ -329,6 +331,7 @@ class task_world {
     std::vector<std::unique_ptr<tasks::worker>> workers_;
     std::uint64_t fault_count_ = 0;
     time_point planned_until_;
+    bool is_calm_ = false; ///< no task is handed back
     bool has_alarms_ = false;
     bool has_thief_ = false;
     bool has_stops_only_ = false;
@@ -346,7 +349,10 @@ std::span<const regression> regressions() {
     static constexpr std::array found{
         regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
         regression{2073555003387302, "a postponed task whose ack was held back counted as held"},
-        regression{75902763616557, "a channel closed while the ack of a leased task waited"}};
+        regression{75902763616557, "a channel closed while the ack of a leased task waited"},
+        regression{12948, "a probe that failed late restarted the wait for a batch"},
+        regression{217498, "a probe's task released the slot that was reserved for a fetch"},
+        regression{2438856272364859, "a task that timed out after its run was rerun for ever"}};
     return found;
 }
 
