@@ -30,6 +30,9 @@ constexpr std::uint64_t repeat_every = 50;
 /// With TASKWIRE_TEST_LONG=1 so many times more fresh seeds run.
 constexpr std::uint64_t long_factor = 100;
 
+/// In fewer seeds a rule could miss its required share by chance.
+constexpr std::uint64_t coverage_seeds_min = 10'000;
+
 struct tally {
     std::uint64_t seeds = 0;
     std::uint64_t failures = 0;
@@ -71,12 +74,20 @@ int conclude(const tally& sum) {
     return sum.failures == 0 ? 0 : 1;
 }
 
-void report_coverage(const tally& sum) {
+/// Prints the share of seeds that have judged each rule. False if one is below its minimum.
+bool report_coverage(const tally& sum) {
+    bool is_enough = true;
     for (std::size_t rule = 0; rule < sum.judged.size(); ++rule) {
+        const auto& [text, percent_min] = counted_rules()[rule];
         const double percent =
             100 * static_cast<double>(sum.judged[rule]) / static_cast<double>(sum.seeds);
-        std::printf("judged in %6.2f%% of seeds: %s\n", percent, counted_rules()[rule].text);
+        std::printf("judged in %6.2f%% of seeds: %s\n", percent, text);
+        if (sum.seeds >= coverage_seeds_min && percent < percent_min) {
+            std::printf("  too seldom: %g%% are required\n", percent_min);
+            is_enough = false;
+        }
     }
+    return is_enough;
 }
 
 int live_many(std::uint64_t first, std::uint64_t count) {
@@ -84,8 +95,9 @@ int live_many(std::uint64_t first, std::uint64_t count) {
     tally sum;
     for (auto seed = first; seed < first + count && sum.failures < failures_max; ++seed)
         live(seed, seed % repeat_every == 0, false, sum);
-    report_coverage(sum);
-    return conclude(sum);
+    const bool is_covered = report_coverage(sum);
+    const int status = conclude(sum);
+    return is_covered ? status : 1;
 }
 
 int live_regressions() {

@@ -12,6 +12,7 @@ namespace taskwire::simulation {
 /// A rule for which the program reports the share of seeds that have judged it.
 struct counted_rule {
     const char* text;
+    double percent_min; ///< a large run fails below this share
 };
 
 std::span<const counted_rule> counted_rules();

@@ -7,26 +7,27 @@ namespace taskwire::simulation {
 
 namespace {
 
+/// Each minimum is at least six standard deviations of 10,000 seeds below the usual share.
 constexpr auto rule_table = std::to_array<counted_rule>({
-    {"a worker takes a task only when it has room for it"},
-    {"no slot stays idle while a queue that it may serve has a task"},
-    {"no slot stays idle while its queue is polled at the real intervals"},
-    {"no task starts while one of a higher queue is ready"},
-    {"a task is taken only when the rate lets it start"},
-    {"without a crash, a stop or a lost connection no task is copied back"},
-    {"no delivery can cross a cancel, which would count as a lost run"},
-    {"the worker never causes a queue to be deleted"},
-    {"a single active consumer is not bypassed, and stays until its task has ended"},
-    {"a worker that drains neither subscribes nor fetches"},
-    {"nothing is fetched from a paused queue"},
-    {"weights hold across short-lived workers"},
-    {"a queue that has no leader does not cost the other queues their connection"},
-    {"a worker knows a task that it has done lately"},
-    {"a worker knows a task that it runs"},
-    {"a command runs on while its task can be known again"},
-    {"the broker keeps a task until it is over"},
-    {"each attempt begins once"},
-    {"no lease leaves a queue behind"},
+    {"a worker takes a task only when it has room for it", 70},
+    {"no slot stays idle while a queue that it may serve has a task", 80},
+    {"no slot stays idle while its queue is polled at the real intervals", 8},
+    {"no task starts while one of a higher queue is ready", 8},
+    {"a task is taken only when the rate lets it start", 10},
+    {"without a crash, a stop or a lost connection no task is copied back", 80},
+    {"no delivery can cross a cancel, which would count as a lost run", 14},
+    {"the worker never causes a queue to be deleted", 8},
+    {"a single active consumer is not bypassed, and stays until its task has ended", 7},
+    {"a worker that drains neither subscribes nor fetches", 35},
+    {"nothing is fetched from a paused queue", 4},
+    {"weights hold across short-lived workers", 6},
+    {"a queue that has no leader does not cost the other queues their connection", 2},
+    {"a worker knows a task that it has done lately", 0.7},
+    {"a worker knows a task that it runs", 0.7},
+    {"a command runs on while its task can be known again", 5},
+    {"the broker keeps a task until it is over", 80},
+    {"each attempt begins once", 80},
+    {"no lease leaves a queue behind", 10},
 });
 static_assert(rule_table.size() == static_cast<std::size_t>(tasks::rule::lease_is_deleted) + 1);
 static_assert(rule_table.size() <= rule_set{}.size());
