@@ -59,11 +59,12 @@ add_group() { # add_group NAME
 
 add_rotation() { # add_rotation N
     local turn rotating
-    [[ $1 =~ ^[0-9]{1,18}$ ]] || refuse "--rotation needs a number"
+    [[ $1 =~ ^[0-9]{1,9}$ ]] || refuse "--rotation needs a number"
     turn=$((10#$1 % ${#rotation[@]}))
     read -ra rotating <<<"${rotation[turn]}"
     groups+=("${constant_groups[@]}" "${rotating[@]}")
-    echo "tests/run.sh --rotation $turn: ${constant_groups[*]} ${rotating[*]}"
+    export TASKWIRE_TEST_ROTATION=$1 # it also selects the simulations' fresh seeds
+    echo "tests/run.sh --rotation $1: ${constant_groups[*]} ${rotating[*]}"
 }
 
 parse_options() {

@@ -20,16 +20,28 @@ taskwire_add_test(simulation-fixed extra COMMAND simulate --seeds 1 10000)
 taskwire_add_test(simulation-fresh extra COMMAND simulate --fresh 2000)
 
 if(TARGET taskwire_tools_scheduler)
-    add_executable(simulate_tasks main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
+    set(sources main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
         tasks/end_conduct.cpp tasks/line.cpp tasks/long_lived_child.cpp tasks/plans.cpp
         tasks/rules.cpp tasks/scheduling_rules.cpp tasks/worker.cpp tasks/worker_channels.cpp
         tasks/worker_choices.cpp tasks/worker_end.cpp tasks/worker_leases.cpp
         tasks/worker_results.cpp tasks/worker_runs.cpp tasks/world.cpp)
+    add_executable(simulate_tasks ${sources})
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto)
     target_link_libraries(simulate_tasks PRIVATE taskwire_tools_scheduler)
     taskwire_add_test(simulation-tasks-short fast COMMAND simulate_tasks --seeds 1 300)
     taskwire_add_test(simulation-tasks-regressions fast COMMAND simulate_tasks --regressions)
-    taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks --seeds 1 10000)
-    taskwire_add_test(simulation-tasks-fresh extra COMMAND simulate_tasks --fresh 10000)
+
+    # Thousands of seeds take less time on optimised code, even with the time to compile it.
+    get_target_property(scheduler taskwire_tools_scheduler SOURCES)
+    list(APPEND scheduler task_format/delay.cpp)
+    list(TRANSFORM scheduler PREPEND ${PROJECT_SOURCE_DIR}/tools/)
+    add_executable(simulate_tasks_optimised EXCLUDE_FROM_ALL ${sources} ${scheduler})
+    target_compile_options(simulate_tasks_optimised PRIVATE -O1 -UNDEBUG)
+    target_include_directories(simulate_tasks_optimised PRIVATE ${PROJECT_SOURCE_DIR}/tests
+        ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/tools)
+    target_link_libraries(simulate_tasks_optimised PRIVATE taskwire_build)
+    set_target_properties(simulate_tasks_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+    taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks_optimised --seeds 1 10000)
+    taskwire_add_test(simulation-tasks-fresh extra COMMAND simulate_tasks_optimised --fresh 10000)
 endif()

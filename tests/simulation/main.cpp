@@ -7,6 +7,7 @@
 #include <ctime>
 #include <exception>
 #include <random>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -15,7 +16,7 @@
 
 namespace {
 
-using taskwire::simulation::counted_rules;
+using taskwire::simulation::counted_rule;
 using taskwire::simulation::run;
 
 constexpr std::string_view usage = R"(usage: simulate --seeds FIRST COUNT   live through COUNT seeds
@@ -38,7 +39,8 @@ struct tally {
     std::uint64_t failures = 0;
     std::uint64_t events = 0;
     std::chrono::nanoseconds lived{};
-    std::vector<std::uint64_t> judged = std::vector<std::uint64_t>(counted_rules().size());
+    std::span<const counted_rule> rules;
+    std::vector<std::uint64_t> judged; ///< for each rule, the number of seeds
 };
 
 /// False when a promise was broken; prints it then.
@@ -48,8 +50,10 @@ bool live(std::uint64_t seed, bool repeat, bool tracing, tally& sum) {
         const auto first = run(seed, tracing);
         sum.events += first.events;
         sum.lived += first.lasted;
-        for (std::size_t rule = 0; rule < sum.judged.size(); ++rule)
-            sum.judged[rule] += first.judged[rule] ? 1U : 0U;
+        sum.rules = first.covered.rules;
+        sum.judged.resize(sum.rules.size());
+        for (std::size_t rule = 0; rule < sum.rules.size(); ++rule)
+            sum.judged[rule] += first.covered.judged[rule] ? 1U : 0U;
         if (!repeat || run(seed, false).hash == first.hash)
             return true;
         std::printf("seed %llu: not the same when it is repeated\n",
@@ -77,8 +81,8 @@ int conclude(const tally& sum) {
 /// Prints the share of seeds that have judged each rule. False if one is below its minimum.
 bool report_coverage(const tally& sum) {
     bool is_enough = true;
-    for (std::size_t rule = 0; rule < sum.judged.size(); ++rule) {
-        const auto& [text, percent_min] = counted_rules()[rule];
+    for (std::size_t rule = 0; rule < sum.rules.size(); ++rule) {
+        const auto& [text, percent_min] = sum.rules[rule];
         const double percent =
             100 * static_cast<double>(sum.judged[rule]) / static_cast<double>(sum.seeds);
         std::printf("judged in %6.2f%% of seeds: %s\n", percent, text);
@@ -109,20 +113,27 @@ int live_regressions() {
     return conclude(sum);
 }
 
-int live_fresh(std::uint64_t count) {
-    if (taskwire::test::is_long_run())
-        count *= long_factor;
-    std::random_device source;
-    const auto first = (std::uint64_t{source()} << 20U) ^ source();
-    std::printf("fresh seeds from %llu on\n", static_cast<unsigned long long>(first));
-    return live_many(first, count);
-}
-
 /// 0: it is no number.
 std::uint64_t number(std::string_view text) {
     std::uint64_t value = 0;
     const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), value);
     return fault == std::errc{} && end == text.data() + text.size() ? value : 0;
+}
+
+/// Each rotation of CI has seeds of its own, so that a run can be repeated. Otherwise any will do.
+std::uint64_t first_fresh_seed() {
+    if (const char* rotation = std::getenv("TASKWIRE_TEST_ROTATION"))
+        return (number(rotation) + 1) << 24U;
+    std::random_device source;
+    return (std::uint64_t{source()} << 20U) ^ source();
+}
+
+int live_fresh(std::uint64_t count) {
+    if (taskwire::test::is_long_run())
+        count *= long_factor;
+    const auto first = first_fresh_seed();
+    std::printf("fresh seeds from %llu on\n", static_cast<unsigned long long>(first));
+    return live_many(first, count);
 }
 
 } // namespace

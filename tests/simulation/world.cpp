@@ -103,10 +103,6 @@ class world {
 
 } // namespace
 
-std::span<const counted_rule> counted_rules() {
-    return {};
-}
-
 outcome run(std::uint64_t seed, bool tracing) {
     world each{seed, tracing};
     return each.live();

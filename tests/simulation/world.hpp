@@ -15,16 +15,19 @@ struct counted_rule {
     double percent_min; ///< a large run fails below this share
 };
 
-std::span<const counted_rule> counted_rules();
-
-/// A bit for each of counted_rules().
 using rule_set = std::bitset<32>;
+
+/// Which of a simulation's counted rules a seed has judged.
+struct coverage {
+    std::span<const counted_rule> rules;
+    rule_set judged;
+};
 
 struct outcome {
     std::uint64_t hash = 0;   ///< of all that happened
     std::uint32_t events = 0; ///< steps of virtual time
     duration lasted{};        ///< virtual time
-    rule_set judged = {};
+    coverage covered = {};
 };
 
 /// Runs the scenario that `seed` decides.

@@ -34,8 +34,8 @@ static_assert(rule_table.size() <= rule_set{}.size());
 
 } // namespace
 
-std::span<const counted_rule> counted_rules() {
-    return rule_table;
+coverage tasks::rule_coverage::result() const {
+    return {rule_table, judged_};
 }
 
 void tasks::rule_coverage::check(rule which, bool is_kept) {

@@ -40,7 +40,7 @@ class rule_coverage {
     /// For a rule that forbids an action: the worker is in a state in which it would be reported.
     void count(rule which);
 
-    const rule_set& judged() const { return judged_; }
+    coverage result() const;
 
   private:
     rule_set judged_;

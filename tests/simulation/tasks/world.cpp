@@ -108,7 +108,7 @@ class task_world {
         for (const auto& [name, task] : book_->leases())
             if (!book_->has_met_fault(task))
                 all_.coverage.check(tasks::rule::lease_is_deleted, !host_->has(name));
-        return {all_.log.hash(), events, all_.time.now() - begin, all_.coverage.judged()};
+        return {all_.log.hash(), events, all_.time.now() - begin, all_.coverage.result()};
     }
 
   private:
