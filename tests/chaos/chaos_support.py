@@ -144,7 +144,8 @@ class Broker:
         """Evaluates them in the node; rabbitmqctl would take seconds, or a minute."""
         with open(os.path.join(self.folder, "broker.env"), encoding="ascii") as file:
             port = next(line.split("=")[1].strip() for line in file if line.startswith("dist_port="))
-        done = subprocess.run(["erl_call", "-address", f"127.0.0.1:{port}", "-e"],
+        # -R: see sync_node in broker.sh.
+        done = subprocess.run(["erl_call", "-R", "-address", f"127.0.0.1:{port}", "-e"],
                               input=f"{expressions}\n", stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=300,
                               env={**os.environ, "HOME": self.folder})

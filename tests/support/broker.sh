@@ -309,7 +309,8 @@ sync_node() {
     local call
     # The second names the quorum queues of this node: one that is missing there begins anew, empty.
     for call in 'mnesia sync_log []' 'dets sync [ra_directory_reverse]'; do
-        (node_env && erl_call -address "127.0.0.1:$dist_port" -a "$call") >/dev/null
+        # -R lets the node name the caller. It refuses a fixed name while the last call is closing.
+        (node_env && erl_call -R -address "127.0.0.1:$dist_port" -a "$call") >/dev/null
     done
 }
 
