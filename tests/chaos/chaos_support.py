@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import hashlib
+import itertools
 import os
 import queue
 import random
@@ -20,6 +21,31 @@ PATIENCE_S = 90     # for anything to come back
 ALL_S = 1200 if LONG else 150  # for all tasks to be done
 PENDING_MAX = 1000  # fed to a producer and not yet confirmed
 BROKER_TROUBLE = re.compile(r"terminating|exception (error|exit):|alarm set")  # in its log
+REPLAY_CRASH = re.compile(r"'-delivery_effects?/\d-")  # in the stack trace of a quorum queue
+RESTART_COUNT_MAX = 2  # after one kill
+# Erlang: the state of a node that has booted. It is `recovering` while a quorum queue can still crash in its replay.
+# A consistent query waits for the replay, but its answer can precede the crash; so a second call follows.
+RECOVERY_STATE = """
+    AwaitReplay = fun({Name, _} = Server) ->
+        Pid = whereis(Name),
+        {ok, _, _} = ra:consistent_query(Server, fun(_) -> ok end, 1000),
+        {ok, _, _} = ra:members(Server, 1000),
+        Pid = whereis(Name)
+    end,
+    IsRejected = fun({_, Worker, _, _}) ->
+        {status, _, _, [_, _, _, _, Status]} = sys:get_status(Worker, 1000),
+        [Pending] = [Each || {data, [{"State", #{pendings := Each}}]} <- Status],
+        lists:any(fun(#{rejected := By}) -> By /= [] end, maps:values(Pending))
+    end,
+    try
+        [AwaitReplay(amqqueue:get_pid(Q)) || Q <- rabbit_amqqueue:list_by_type(quorum)],
+        lists:any(IsRejected, supervisor:which_children(rabbit_fifo_dlx_sup))
+    of
+        true -> dead_letters_rejected;
+        false -> recovered
+    catch _:_ ->
+        case whereis(rabbit_fifo_dlx_sup) of undefined -> dead_letter_supervisor_gone; _ -> recovering end
+    end."""
 
 
 def until(condition, what, tick=lambda: time.sleep(0.01), patience_s=PATIENCE_S):
@@ -81,6 +107,7 @@ def is_running(pid):
 class Broker:
     def __init__(self, script, folder, peer=None, conf="", erl=""):
         self.script, self.folder = script, folder
+        self.log_path = os.path.join(folder, "node.log")
         self.environment = {**os.environ, "TASKWIRE_BROKER_CONF": conf,
                             "TASKWIRE_BROKER_ERL_ARGS": erl}
         self.do("start", *([peer.folder] if peer else []))
@@ -101,11 +128,46 @@ class Broker:
         try:
             yield
         except AssertionError:
-            with open(os.path.join(self.folder, "node.log"), encoding="utf-8", errors="replace") as log:
+            with open(self.log_path, encoding="utf-8", errors="replace") as log:
                 sys.stderr.writelines(filter(BROKER_TROUBLE.search, log))
             print(self.do("ctl", "--timeout", "30", "list_queues", "name", "state", "messages_ready",
                           "messages_unacknowledged", "consumers"), file=sys.stderr)
             raise
+
+    def resume_after_kill(self):
+        """Boots a single node, and restarts it if a quorum queue's crash has left it stalled; see README.md."""
+        log_start = os.path.getsize(self.log_path)
+        self.do("resume")
+        if self.version() >= (3, 11, 12):
+            return
+        for restart_count in itertools.count():
+            state = self.await_recovery(log_start)
+            if state == "recovered":
+                return
+            assert restart_count < RESTART_COUNT_MAX, f"{state}, even after {restart_count} restarts"
+            print(f"a quorum queue has crashed in its replay ({state}); restarting the broker",
+                  file=sys.stderr, flush=True)
+            log_start = os.path.getsize(self.log_path)
+            self.do("restart")
+
+    def await_recovery(self, log_start):
+        """Returns a stalled state only if the log shows the known cause after that offset: another could be ours."""
+        state = None
+
+        def is_known():
+            nonlocal state
+            state = self.call(RECOVERY_STATE)
+            if state in ("recovering", "recovered"):
+                return state == "recovered"
+            with open(self.log_path, encoding="utf-8", errors="replace") as log:
+                log.seek(log_start)
+                return any(map(REPLAY_CRASH.search, log))
+
+        try:
+            until(is_known, "the broker's quorum queues", lambda: time.sleep(0.1))
+        except AssertionError as error:
+            raise AssertionError(f"{error}; last state: {state}") from None
+        return state
 
     def pid(self):
         with open(os.path.join(self.folder, "node.pid"), encoding="ascii") as file:
@@ -141,7 +203,7 @@ class Broker:
         return self.do("ctl", "eval", expression)
 
     def call(self, expressions):
-        """Evaluates them in the node; rabbitmqctl would take seconds, or a minute."""
+        """Evaluates them in the node, and returns the last value; rabbitmqctl would take seconds, or a minute."""
         with open(os.path.join(self.folder, "broker.env"), encoding="ascii") as file:
             port = next(line.split("=")[1].strip() for line in file if line.startswith("dist_port="))
         # -R: see sync_node in broker.sh.
@@ -151,10 +213,11 @@ class Broker:
                               env={**os.environ, "HOME": self.folder})
         if not done.stdout.startswith("{ok,"):
             raise AssertionError(f"{expressions}: {done.stdout}")
+        return done.stdout.strip()[len("{ok,"):-1].strip()
 
     def version(self):
         """Such as (4, 3, 6)."""
-        return tuple(map(int, self.eval("rabbit_misc:version().").strip().strip('"').split(".")))
+        return tuple(map(int, self.call("rabbit_misc:version().").strip('"').split(".")))
 
     def alarm(self, is_on):
         """The memory alarm; returns when it began or ended, by time.monotonic."""

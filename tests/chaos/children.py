@@ -51,7 +51,7 @@ class Chaos:
 
     def kill_broker(self):
         self.broker.do("kill")
-        self.broker.do("resume")
+        self.broker.resume_after_kill()
         self.kills["broker"] += 1
 
     def kill_process(self):

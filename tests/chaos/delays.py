@@ -79,7 +79,7 @@ class Delays:
             return self.fleet.kill(what, self.rng.randrange(3))
         begun = now_ms()
         self.broker.do("kill")
-        self.broker.do("resume")
+        self.broker.resume_after_kill()
         for index in range(4):  # they would wait for the broker for up to half a minute
             self.fleet.kill("producer", index)
         for index in range(3):

@@ -44,7 +44,7 @@ def move(source, target, goal, victim):
             pid = victim.pid()
             os.kill(pid, signal.SIGKILL)
             until(lambda: not is_running(pid), "the broker's death")
-            victim.do("resume")
+            victim.resume_after_kill()
     finally:
         mover.kill()
         mover.wait()

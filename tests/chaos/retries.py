@@ -61,7 +61,7 @@ class Retries:
     def kill(self, what):
         if what == "broker":
             self.broker.do("kill")
-            self.broker.do("resume")
+            self.broker.resume_after_kill()
         else:
             self.fleet.kill(what, self.rng.randrange(2))
 
