@@ -17,7 +17,7 @@ add_precompiled_header(taskwire_client <taskwire/client.hpp> <asio/co_spawn.hpp>
 
 # These link the client, but include none of Asio.
 set(without_asio taskwire_tools_scheduler taskwire_tools_input tools_scheduler_test simulate_tasks
-    replay_records)
+    replay_records test_oracles_rabbitmq)
 
 # Sets `result` to the targets that a target links, directly or not.
 function(linked_targets result target)
