@@ -213,7 +213,11 @@ judge() {
 main() {
     while (($# > 0)); do
         case $1 in
-        --tools) tools=$(cd "${2:?--tools needs a folder}" && pwd) && shift 2 ;;
+        --tools)
+            [[ -x ${2:-}/taskwire ]] ||
+                { echo "quickstart: --tools needs a folder that contains taskwire" >&2 && exit 64; }
+            tools=$(cd "$2" && pwd) && shift 2
+            ;;
         -h | --help) usage && return ;;
         *) usage >&2 && exit 64 ;;
         esac
