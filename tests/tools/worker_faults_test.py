@@ -131,7 +131,7 @@ class ShortOfSomething(WorkerCase):
 
     def test_without_memory_it_ends_and_the_task_is_delivered_again(self):
         gate = Gate(self.folder.name)
-        self.given(b"small", b"x" * (48 << 20))
+        self.given(b"small", b"x" * (15 << 20))  # RabbitMQ 4 takes at most 16 MiB
         process = self.start(self.queue, "--shell", gate.shell())
         gate.await_begun()
         with open(f"/proc/{process.pid}/statm", encoding="ascii") as file:

@@ -24,6 +24,11 @@ class Patience(OwnBrokerCase):
     conf = "consumer_timeout = 1000"
     erl = "-rabbit channel_tick_interval 200"
 
+    def setUp(self):
+        super().setUp()
+        if self.version >= (4, 3):
+            self.skipTest("a classic queue has no consumer timeout")
+
     def test_an_acknowledgement_that_comes_too_late(self):
         gate = Gate(self.folder.name)
         self.given(b"task", message_id="m-1")

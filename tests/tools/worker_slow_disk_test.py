@@ -9,7 +9,8 @@ from worker_support import Gate, OwnBrokerCase
 class SlowDisk(StayOpenCase, OwnBrokerCase):
     def test_a_stop_awaits_the_deliveries_that_a_quorum_queue_owes(self):
         """The broker's write-ahead log stalls from before the acknowledgements until 0.3 s after the stop."""
-        gate, stopped = Gate(self.folder.name), os.path.join(self.folder.name, "stopped")
+        gate = Gate(self.folder.name)
+        stopped = os.path.join(self.node.folder, "stopped")  # a broker in a chroot sees only its own folder
         self.addCleanup(gate.close)
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
         self.publish(*[b"task"] * 200)

@@ -45,7 +45,9 @@ class Tasks(unittest.TestCase):
         target = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": self.queue + ".failed"}
         self.declare(self.queue, {"x-queue-type": kind, **target,
                                   **(SAFE if kind == "quorum" else {})})
-        self.declare(self.queue + ".failed", {"x-queue-type": "quorum"})
+        version = self.connection._impl.server_properties["version"]  # pika has no public name
+        limit = {} if version.startswith("3.") else {"x-delivery-limit": -1}
+        self.declare(self.queue + ".failed", {"x-queue-type": "quorum", **limit})
 
     def declare_waiting(self, name, time_ms):
         """A rung or a lease: its messages go to the end of the work queue after that time."""
