@@ -6,11 +6,11 @@ set(system_version 3.10)
 set(intermediate_versions 3.13 4.0 4.2)
 set(newest_version 4.3)
 
-# A test's label is its tier, or in the extra tier its group. The target tests-LABEL builds the
-# programs that those tests run.
+# A test's label is its tier, or in the extra tier its group; MAIN_SUITE adds the label `main`. The
+# target tests-LABEL builds the programs that those tests run.
 set(version_groups ${system_version} ${intermediate_versions} ${newest_version})
 list(TRANSFORM version_groups PREPEND rabbitmq-)
-foreach(label IN ITEMS fast default core chaos fuzz release ${version_groups})
+foreach(label IN ITEMS fast default main core chaos fuzz release ${version_groups})
     add_custom_target(tests-${label})
 endforeach()
 
@@ -34,17 +34,17 @@ set(certificates_dir ${CMAKE_BINARY_DIR}/certificates)
 #   OWN_BROKER                 starts brokers of its own
 #   EVERY_VERSION              also runs on the intermediate RabbitMQ versions
 #   EVERY_VERSION_IF_LONG      the same, but only in the long form
-#   GROUP chaos|fuzz|release   its group in the extra tier; a test of another tier runs there, too
+#   GROUP chaos|fuzz|release   for the extra tier, if it belongs neither to core nor to its broker
+#   MAIN_SUITE                 for the default tier: the groups asan and release repeat it
 #   CERTIFICATES               uses the certificates in ${certificates_dir}
 #   PROGRAMS TARGET...         what it runs besides the targets that its command names
 #   ENVIRONMENT NAME=VALUE...
 #   PROPERTIES NAME VALUE...   further properties for ctest
 #
-# A test with a broker is repeated on the newest version, as NAME@VERSION, unless it belongs to its
-# GROUP alone.
+# A test with a broker is repeated on the newest version, as NAME@VERSION, unless it has a GROUP.
 function(taskwire_add_test name tier)
     cmake_parse_arguments(PARSE_ARGV 2 test
-        "BROKER;OWN_BROKER;EVERY_VERSION;EVERY_VERSION_IF_LONG;CERTIFICATES" GROUP
+        "BROKER;OWN_BROKER;EVERY_VERSION;EVERY_VERSION_IF_LONG;MAIN_SUITE;CERTIFICATES" GROUP
         "COMMAND;PROGRAMS;ENVIRONMENT;PROPERTIES")
     if(NOT tier MATCHES "^(fast|default|extra)$")
         message(FATAL_ERROR "The tier of ${name} must be fast, default or extra, not '${tier}'")
@@ -54,8 +54,10 @@ function(taskwire_add_test name tier)
         return()
     endif()
 
-    if(NOT tier STREQUAL "extra")
-        taskwire_register_test(${name} "" ${tier} ${test_GROUP})
+    if(test_MAIN_SUITE)
+        taskwire_register_test(${name} "" ${tier} main)
+    elseif(NOT tier STREQUAL "extra")
+        taskwire_register_test(${name} "" ${tier})
     elseif(test_GROUP)
         taskwire_register_test(${name} "" ${test_GROUP})
         return()
@@ -78,12 +80,19 @@ endfunction()
 
 # Registers the caller's test once more, for another RabbitMQ version.
 function(taskwire_repeat_test name version when)
-    string(REPLACE ";${broker_dir};" ";${broker_dir}@${version};" command ";${test_COMMAND};")
+    set(command ${on_version_sh} ${version} ${when})
     list(GET test_COMMAND 0 first_word)
     if(TARGET ${first_word}) # ctest finds a target by its name only as the first word
-        string(REGEX REPLACE "^;[^;]+" "$<TARGET_FILE:${first_word}>" command "${command}")
+        list(POP_FRONT test_COMMAND)
+        list(APPEND command $<TARGET_FILE:${first_word}>)
     endif()
-    set(test_COMMAND ${on_version_sh} ${version} ${when} ${command})
+    foreach(word IN LISTS test_COMMAND)
+        if(word STREQUAL broker_dir)
+            string(APPEND word @${version})
+        endif()
+        list(APPEND command "${word}")
+    endforeach()
+    set(test_COMMAND ${command})
     list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_ROOT=${rabbitmq_roots}/${version})
     list(APPEND test_PROPERTIES SKIP_RETURN_CODE 77)
     taskwire_register_test(${name} @${version} rabbitmq-${version})

@@ -8,9 +8,9 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 # The groups of the extra tier. CI always runs the first list, and one line of the second.
 constant_groups=(core rabbitmq-4.3)
 rotation=(
-    'rabbitmq-3.10'
+    'rabbitmq-3.10 fuzz'
     'asan'
-    'release fuzz'
+    'release'
     'rabbitmq-4.0 chaos'
     'rabbitmq-3.13 rabbitmq-4.2'
 )
@@ -29,12 +29,12 @@ Tests that need a broker start a private RabbitMQ; one that is already running i
   --all         also the extra tier: other RabbitMQ versions, clusters, chaos, sanitizers, packages,
                 fuzzing, linters and benchmark guards
   --extra       only the extra tier
-  --group NAME  only this group of the extra tier; can be repeated
+  --group NAME  only this group of the extra tier; can be repeated. tests/README.md describes them.
   --rotation N  only the groups that CI runs after the default: ${constant_groups[*]}, and for N modulo ${#rotation[@]}:
 $(for turn in "${!rotation[@]}"; do printf '%18s  %s\n' "$turn" "${rotation[turn]}"; done)
 
-  --asan        build with the address and undefined-behaviour sanitizers, in build/asan
-  --tsan        build with the thread sanitizer, in build/tsan
+  --asan        build with the address and undefined-behaviour sanitizers
+  --tsan        build with the thread sanitizer
   --long        longer fuzzing, simulation and fault runs, with the extra tier on an optimised
                 build; implies --all unless you choose the tests
 
@@ -43,14 +43,14 @@ END
 }
 
 declare -A sanitizers=([asan]='address,undefined' [tsan]=thread)
-tiers=() groups=() sanitizer='' ctest_options=() has_run=''
+tiers=() groups=() sanitizer='' ctest_options=() reruns_failed='' has_run=''
 
 refuse() {
     echo "tests/run.sh: $* (see --help)" >&2
     exit 64
 }
 
-is_in() { [[ " ${*:2} " == *" $1 "* ]]; } # is_in WORD LIST...
+is_in() { printf '%s\n' "${@:2}" | grep -xF -- "$1" >/dev/null; } # is_in WORD LIST...
 
 add_group() { # add_group NAME
     is_in "$1" "${all_groups[@]}" || refuse "--group needs one of: ${all_groups[*]}"
@@ -70,11 +70,14 @@ add_rotation() { # add_rotation N
 parse_options() {
     while (($# > 0)); do
         case $1 in
-        --fast) tiers=(fast) ;;
+        --fast) tiers=(fast) groups=() ;;
         --all) tiers=(fast default) groups=("${all_groups[@]}") ;;
-        --extra) groups=("${all_groups[@]}") ;;
+        --extra) tiers=() groups=("${all_groups[@]}") ;;
         --group) add_group "${2:-}" && shift ;;
         --rotation) add_rotation "${2:-}" && shift ;;
+        --group=*) add_group "${1#*=}" ;;
+        --rotation=*) add_rotation "${1#*=}" ;;
+        --rerun-failed) reruns_failed=yes ;;
         --asan | --tsan) sanitizer=${1#--} ;;
         --long) export TASKWIRE_TEST_LONG=1 ;;
         -h | --help) usage && exit ;;
@@ -94,8 +97,6 @@ check_ctest_options() {
     known=$(ctest --help | grep -oE -- '--[a-z-]+')
     for word in "${ctest_options[@]}"; do
         case $word in
-        # It would run tests of the default tier, too, without building them.
-        --rerun-failed) [[ ${tiers[*]} != fast ]] || refuse "use $word without --fast" ;;
         --*) grep -qxF -- "${word%%=*}" <<<"$known" || refuse "unknown option '$word'" ;;
         -*) ;;
         *) [[ $previous == -* ]] || refuse "unexpected word '$word'; -R NAME selects tests" ;;
@@ -128,11 +129,17 @@ release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo
 quick_options=(-DCMAKE_BUILD_TYPE=Debug -DCMAKE_UNITY_BUILD_BATCH_SIZE=22 -DTASKWIRE_SHARED_FMT=ON
     -DTASKWIRE_PRECOMPILE=ON -DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=mold)
 
+# The presets have folders of their own, with other options.
+folder_of() { # folder_of BUILD
+    if [[ $1 == unoptimised ]]; then echo build/tests; else echo "build/tests-$1"; fi
+}
+
 configure() { # configure BUILD LABEL...
-    local folder=$root/build/$1 extra=ON options
+    local folder extra=ON options
+    folder=$root/$(folder_of "$1")
     ! is_in fast "${@:2}" || extra=OFF
     case $1 in
-    tests) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0) ;;
+    unoptimised) options=("${quick_options[@]}" -DCMAKE_CXX_FLAGS_DEBUG=-O0) ;;
     optimised) options=("${release_options[@]}") ;;
     *) options=("${quick_options[@]}" '-DCMAKE_CXX_FLAGS_DEBUG=-O0 -g1'
         -DTASKWIRE_SANITIZE="${sanitizers[$1]}") ;;
@@ -144,32 +151,48 @@ configure() { # configure BUILD LABEL...
 }
 
 compile() { # compile BUILD LABEL...
-    local folder=$root/build/$1 labels=("${@:2}")
+    local folder labels=("${@:2}")
+    folder=$root/$(folder_of "$1")
     # Without this setting ccache skips every source that uses a precompiled header.
     CCACHE_SLOPPINESS=pch_defines,time_macros \
         quietly "$folder/build.log" cmake --build "$folder" --target "${labels[@]/#/tests-}"
 }
 
+# A regular expression for the tests that have failed last. ctest's own --rerun-failed ignores labels,
+# and takes tests by their numbers, which differ with and without the extra tier.
+failed_tests() { # failed_tests BUILD
+    local log
+    log=$root/$(folder_of "$1")/Testing/Temporary/LastTestsFailed.log
+    echo "^($([[ ! -e $log ]] || cut -d: -f2- "$log" | sed 's/$/|/' | tr -d '\n')-)\$"
+}
+
 ctest_in() { # ctest_in BUILD LABEL-REGEX CTEST-OPTION...
-    local cores runner=()
+    local cores runner=() selection=(-L "^($2)\$")
+    [[ ! $reruns_failed ]] || selection+=(-R "$(failed_tests "$1")")
     # schedule.cmake gives each test its share. Beyond four cores the shared broker is the limit.
     cores=$(nproc)
     ((cores <= 4)) || cores=4
     # GCC 12's thread sanitizer cannot place its shadow where kernels randomise widely.
     if [[ $1 == tsan ]] && setarch -R true 2>/dev/null; then runner=(setarch -R); fi
-    "${runner[@]}" ctest --test-dir "$root/build/$1" -L "^($2)\$" -j $((5 * cores)) \
+    "${runner[@]}" ctest --test-dir "$root/$(folder_of "$1")" "${selection[@]}" -j $((5 * cores)) \
         "${@:3}" "${ctest_options[@]}"
 }
 
 # When ctest is interrupted or stops at a failure, it does not run the tests that stop the brokers.
 stop_brokers() { # stop_brokers BUILD
     local folder
-    for folder in "$root/build/$1"/broker*/; do
+    for folder in "$root/$(folder_of "$1")"/broker*/; do
         "$root/tests/support/broker.sh" stop "$folder" || true
     done
 }
 
-# Builds and runs the tests with these labels, in build/BUILD or with the chosen sanitizer.
+warn_of_missing_versions() { # warn_of_missing_versions BUILD
+    local log
+    log=$root/$(folder_of "$1")/Testing/Temporary/LastTest.log
+    [[ ! -e $log ]] || sed -n 's/^no RabbitMQ .*/tests\/run.sh: tests were skipped: &/p' "$log" >&2
+}
+
+# Builds and runs the tests with these labels, in this build or with the chosen sanitizer.
 run_tests() { # run_tests BUILD LABEL...
     local build=${sanitizer:-$1} labels=("${@:2}") regex
     ((${#labels[@]} > 0)) || return 0
@@ -178,40 +201,41 @@ run_tests() { # run_tests BUILD LABEL...
     configure "$build" "${labels[@]}"
     # Options such as -R may select no test here, but some in the next build.
     if [[ $(ctest_in "$build" "$regex" -N 2>&1) == *'Total Tests: 0' ]]; then
-        step_done "build/$build has no selected test"
+        step_done "$(folder_of "$build") has no selected test"
         return
     fi
     compile "$build" "${labels[@]}"
-    step_done "build/$build, no warnings"
+    step_done "$(folder_of "$build"), no warnings"
     # shellcheck disable=SC2064 # the local variable is gone when the trap runs
     trap "stop_brokers $build" EXIT
     ctest_in "$build" "$regex" --output-on-failure --no-tests=error
     trap - EXIT
     has_run=yes
+    warn_of_missing_versions "$build"
 }
 
 run_groups() {
-    local group unoptimised=() optimised=()
+    local group unoptimised=() optimised=() sanitized=()
     for group in "${groups[@]}"; do
-        [[ $group != asan ]] || continue
-        if [[ $group == release || ${TASKWIRE_TEST_LONG:-} == 1 ]]; then
-            optimised+=("$group")
-        else
-            unoptimised+=("$group")
-        fi
+        case $group:${TASKWIRE_TEST_LONG:-} in
+        asan:*) sanitized=(fast main) ;;
+        release:*) optimised+=(release main) ;;
+        *:1) optimised+=("$group") ;;
+        *) unoptimised+=("$group") ;;
+        esac
     done
-    run_tests tests "${unoptimised[@]}"
+    run_tests unoptimised "${unoptimised[@]}"
     run_tests optimised "${optimised[@]}"
-    if is_in asan "${groups[@]}" && [[ ! $sanitizer ]]; then run_tests asan fast default; fi
+    run_tests asan "${sanitized[@]}"
 }
 
 main() {
     parse_options "$@"
     install_packages
     check_ctest_options
-    run_tests tests "${tiers[@]}"
+    run_tests unoptimised "${tiers[@]}"
     run_groups
-    [[ $has_run ]] || refuse "'${ctest_options[*]}' selects no test in: ${tiers[*]} ${groups[*]}"
+    [[ $has_run ]] || refuse "the options select no test in:" "${tiers[@]}" "${groups[@]}"
     if [[ ${tiers[*]} == 'fast default' && ! ${groups[*]} ]]; then
         echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, sanitizers," \
             "packages, fuzzing, linters and benchmark guards."

@@ -1,19 +1,20 @@
 # In which order tests start, and how many run at once. ctest starts the longest first, and knows
 # their durations only from an earlier run in the same folder; so the long ones are listed here. A
-# name also stands for the tests that end with it, such as those on other RabbitMQ versions.
+# name stands for each test that ends with it, on every RabbitMQ version.
 set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
-    package-consumer.fetched bench-broker producer-faults worker-cluster worker-health worker-lease
-    worker-outage worker-pairs worker-retry worker-scheduling worker-silence broker.client
-    broker.fault away rolling chaos.cluster)
+    package-consumer.fetched simulation-fixed bench-broker producer-faults worker-cluster
+    worker-health worker-lease worker-outage worker-pairs worker-retry worker-scheduling
+    worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
+    chaos.children chaos.cluster)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
-    producer-broker worker-broker worker-delay worker-failed worker-policies worker-stay_open
-    worker-supply)
+    producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
+    worker-status worker-stay_open worker-supply manual.recipes)
 
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease
     worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
-    worker-supply broker.fault away)
+    worker-steering worker-stop_matrix worker-supply broker.fault away)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -1,6 +1,5 @@
 # The fixtures for the other RabbitMQ versions: each is installed once, and has a shared node. 4.0
-# and 4.3 come from Debian's later suites, 3.13 and 4.2 from conda-forge. They have no label: ctest
-# adds them when it runs a test that needs them.
+# and 4.3 come from Debian's later suites, 3.13 and 4.2 from conda-forge.
 set(support ${PROJECT_SOURCE_DIR}/tests/support)
 set(install_3.13 ${support}/rabbitmq_conda.sh 3.13)
 set(install_4.0 ${support}/rabbitmq_root.sh trixie)
@@ -11,7 +10,11 @@ foreach(version IN LISTS intermediate_versions newest_version)
     set(root ${rabbitmq_roots}/${version})
     add_test(NAME broker-install@${version} COMMAND ${install_${version}} ${root})
     set_tests_properties(broker-install@${version} PROPERTIES FIXTURES_SETUP rabbitmq@${version}
-        SKIP_RETURN_CODE 77 TIMEOUT 900 COST 1000)
+        LABELS rabbitmq-${version} TIMEOUT 900 COST 1000)
+    # A version that cannot be installed is skipped, but CI must not pass without the newest.
+    if(NOT (version STREQUAL newest_version AND "$ENV{CI}" STREQUAL "true"))
+        set_tests_properties(broker-install@${version} PROPERTIES SKIP_RETURN_CODE 77)
+    endif()
     foreach(action IN ITEMS start stop)
         add_test(NAME broker-${action}@${version} COMMAND ${on_version_sh} ${version} always
             ${broker_sh} ${action} ${broker_dir}@${version})

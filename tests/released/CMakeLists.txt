@@ -7,7 +7,7 @@ add_executable(released_library v0/forms.cpp v1/client.cpp v1/machine.cpp v1/met
     v1/values.cpp v2/client.cpp v2/values.cpp v3/client.cpp v3/values.cpp)
 target_link_libraries(released_library PRIVATE taskwire_test_main taskwire_client)
 taskwire_add_test(released.library extra BROKER COMMAND ${with_url} $<TARGET_FILE:released_library>)
-taskwire_add_test(released.headers extra
+taskwire_add_test(released.headers extra GROUP release
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/headers_test.py ${CMAKE_CXX_COMPILER}
         "-I$<JOIN:$<TARGET_PROPERTY:released_library,INCLUDE_DIRECTORIES>,$<SEMICOLON>-I>"
         "-D$<JOIN:$<TARGET_PROPERTY:released_library,COMPILE_DEFINITIONS>,$<SEMICOLON>-D>")

@@ -77,15 +77,19 @@ taskwire_add_test(tools.dry-run default COMMAND ${python} ${here}/dry_run_test.p
 
 # The programs against scripted servers.
 taskwire_add_test(tools.hostile extra
-    COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker}
+    COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker} Hostile
     ENVIRONMENT ${taskwire_asan_lean})
+if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
+    taskwire_add_test(tools.hostile-flood extra GROUP release
+        COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker} Flood)
+endif()
 foreach(part IN ITEMS script upgrade)
     taskwire_add_test(tools.worker-${part} default
         COMMAND ${python} ${here}/worker_${part}_test.py ${worker})
 endforeach()
 
 # The programs on the shared broker.
-taskwire_add_test(tools.producer-broker default BROKER EVERY_VERSION GROUP release
+taskwire_add_test(tools.producer-broker default BROKER EVERY_VERSION MAIN_SUITE
     COMMAND ${python} ${here}/producer_broker_test.py ${producer} ${broker_sh})
 taskwire_add_test(tools.producer-script default BROKER EVERY_VERSION
     COMMAND ${python} ${here}/producer_script_test.py ${producer} ${worker} ${broker_sh}
@@ -101,8 +105,8 @@ function(add_worker_tests tier) # [OPTION...] SUITES NAME...
 endfunction()
 add_worker_tests(default SUITES commands output service)
 add_worker_tests(default EVERY_VERSION SUITES ending failed faults limits move retry)
-add_worker_tests(default EVERY_VERSION GROUP release SUITES results stay_open)
-add_worker_tests(default EVERY_VERSION_IF_LONG GROUP release SUITES broker supply)
+add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
+add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES delay policies result_faults rights scheduling status steering topology)

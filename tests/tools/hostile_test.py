@@ -59,7 +59,7 @@ PRODUCE = [PRODUCER, "q", "a task"]
 WORK = [WORKER, "q", "--", "true"]
 
 
-class Hostile(unittest.TestCase):
+class HostileCase(unittest.TestCase):
     def judge(self, ending, status):
         self.assertEqual(ending.status, status, ending.errors)
         self.assertNotRegex(ending.errors, NOT_FOR_TERMINALS)
@@ -68,6 +68,8 @@ class Hostile(unittest.TestCase):
         self.assertTrue(ending.errors.endswith("\n"))
         return ending
 
+
+class Hostile(HostileCase):
     def test_what_is_no_broker_is_told_at_once(self):
         for first in (b"HTTP/1.1 400 Bad Request\r\n\r\n" + RUDE, b"\x15\x03\x01\x00\x02\x02\x46",
                       b"AMQP\x00\x01\x00\x00", RUDE, bytes(100_000), b"\x01\x00\x00\xff\xff\xff\xff",
@@ -228,6 +230,10 @@ class Hostile(unittest.TestCase):
                 2, channel, struct.pack(">HHQH", 60, 0, 0, 0x2000) + struct.pack(">I", len(deep)) + deep)]}
         ending = self.judge(Ending([WORKER, "--once", "q", "--", "true"], Server(said)), 1)
         self.assertIn("nested too deeply; moved to q.failed", ending.errors)
+
+
+class Flood(HostileCase):
+    """This needs an optimised worker. A slower one reaches the limit of waiting deliveries first."""
 
     def test_deliveries_that_never_stop_cost_no_more_than_their_limit(self):
         def flood(channel):
