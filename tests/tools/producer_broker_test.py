@@ -116,8 +116,8 @@ class ProducerTest(unittest.TestCase):
 
     def test_a_queue_with_a_short_name_has_rungs_too(self):
         self.queue = uuid.uuid4().hex[:3]
-        self.assertEqual(producer("--create", "--delay", "5s", self.queue, "task").code, 0)
-        self.take_from(f"{self.queue}.retry.1000")
+        self.assertEqual(producer("--create", "--delay", "90s", self.queue, "task").code, 0)
+        self.take_from(f"{self.queue}.retry.60000")
 
     def test_a_task_whose_time_is_near_or_over_goes_to_its_queue(self):
         self.declare()

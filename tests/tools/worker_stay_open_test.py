@@ -132,9 +132,10 @@ class Lifetime(StayOpenCase):
         self.assertIn("1 ok, 0 failed", err)
 
     def test_children_are_recycled_by_count_and_by_memory(self):
+        # After a memory check, the worker skips checks for twenty times as long. A task must outlast that.
         report = 'print(os.getpid(), "task-done", line.split()[0], 0, flush=True)'
         for limit, work in ((["--child-max-tasks", "2"], ""),
-                            (["--child-max-memory", "100M"], 'kept.append(b"x" * 60_000_000); time.sleep(0.02); ')):
+                            (["--child-max-memory", "100M"], 'kept.append(b"x" * 60_000_000); time.sleep(0.5); ')):
             self.given(*[b"task"] * 6)
             pids = self.serve(*limit, *python(work + report, "kept = []"))[0].split()
             self.assertEqual([pids.count(each) for each in pids], [2] * 6, limit)
