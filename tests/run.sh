@@ -122,7 +122,7 @@ install_packages() {
 # Sources that are compiled together read Asio's headers once, which saves most of the time.
 common_options=(-G Ninja -DTASKWIRE_BUILD_TESTS=ON -DTASKWIRE_BUILD_CODEGEN=ON -DTASKWIRE_WERROR=ON
     -DCMAKE_UNITY_BUILD=ON -DTASKWIRE_UNITY_TESTS=ON)
-# Programs that are measured and packaged are built like a release.
+# Programs that are measured, packaged or put under load are built like a release.
 release_options=(-DCMAKE_BUILD_TYPE=RelWithDebInfo
     '-DCMAKE_CXX_FLAGS_RELWITHDEBINFO=-O2 -g1 -DNDEBUG' -DCMAKE_UNITY_BUILD_BATCH_SIZE=0)
 # All else aims at a short build. The limit on sources compiled together keeps one edit cheap.
@@ -220,7 +220,7 @@ run_groups() {
         case $group:${TASKWIRE_TEST_LONG:-} in
         asan:*) sanitized=(fast main) ;;
         release:*) optimised+=(release main) ;;
-        *:1) optimised+=("$group") ;;
+        chaos:* | *:1) optimised+=("$group") ;;
         *) unoptimised+=("$group") ;;
         esac
     done
