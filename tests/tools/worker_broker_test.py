@@ -18,14 +18,15 @@ from worker_support import Gate, WorkerCase, until, until_childless
 
 class Bodies(WorkerCase):
     def test_every_line_arrives_once(self):
-        lines = "".join(f"{n}\n" for n in range(100_000))
+        count = 10_000 if os.environ.get("TASKWIRE_SANITIZE") else 100_000  # such builds are much slower
+        lines = "".join(f"{n}\n" for n in range(count))
         subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create",
                         self.queue], input=lines, text=True, check=True, timeout=60)
         out, err = self.work("--exit-when-empty", "-j", "2", self.queue)
         # Not assertEqual, which would take hours for the differences of such lists.
-        self.assertTrue(sorted(map(int, out.split())) == list(range(100_000)))
+        self.assertTrue(sorted(map(int, out.split())) == list(range(count)))
         self.assertEqual(self.count(), 0)
-        self.assertIn("100000 written in ", err)
+        self.assertIn(f"{count} written in ", err)
 
     def test_bodies_are_binary_and_end_with_nul(self):
         self.given(b"a\nb", b"", b"\xff\x00")
