@@ -11,8 +11,9 @@ rotation=(
     'rabbitmq-3.10 fuzz'
     'asan'
     'release'
-    'rabbitmq-4.0 chaos'
+    'chaos'
     'rabbitmq-3.13 rabbitmq-4.2'
+    'rabbitmq-4.0'
 )
 read -ra all_groups <<<"${constant_groups[*]} ${rotation[*]}"
 
