@@ -107,16 +107,25 @@ taskwire_add_room(producer
     USES taskwire_tools_broker taskwire_tools_input taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES ack_sender.cpp body_writer.cpp child_options.cpp child_protocol.cpp child_slot.cpp
-        command_check.cpp command_output.cpp command_run.cpp copy_publisher.cpp driver.cpp
-        driver_actions.cpp event_json.cpp event_text.cpp fetcher.cpp
-        help_text.cpp in_flight.cpp lease_client.cpp metadata.cpp monitor.cpp option_table.cpp
-        options.cpp output_capture.cpp output_shape.cpp pause_watch.cpp process_runner.cpp
-        queue_consumer.cpp queue_probe.cpp queue_setup.cpp queue_supervisor.cpp result_options.cpp
-        result_publisher.cpp roll_call_responder.cpp run.cpp run_label.cpp rungs.cpp
-        scheduling_options.cpp statistics.cpp stay_open_runner.cpp stderr_log.cpp stop_watchdog.cpp
-        substitution.cpp task.cpp task_environment.cpp task_fields.cpp task_output.cpp verdict.cpp
-        waiting_tasks.cpp worker.cpp worker_events.cpp
+    SOURCES driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp worker.cpp
+        worker_events.cpp
+        intake/ack_sender.cpp intake/fetcher.cpp intake/in_flight.cpp intake/queue_consumer.cpp
+        intake/queue_setup.cpp intake/queue_supervisor.cpp
+        options/child_options.cpp options/command_check.cpp options/help_text.cpp
+        options/option_table.cpp options/options.cpp options/result_options.cpp
+        options/scheduling_options.cpp
+        publish/copy_publisher.cpp publish/lease_client.cpp publish/result_publisher.cpp
+        publish/rungs.cpp
+        report/event_json.cpp report/event_text.cpp report/monitor.cpp report/statistics.cpp
+        report/stderr_log.cpp
+        runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp
+        runners/command_output.cpp runners/command_run.cpp runners/metadata.cpp
+        runners/output_capture.cpp runners/output_shape.cpp runners/process_runner.cpp
+        runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
+        runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
+        runners/verdict.cpp
+        services/pause_watch.cpp services/queue_probe.cpp services/roll_call_responder.cpp
+        services/waiting_tasks.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(check

@@ -1,7 +1,7 @@
 #include "delivered.hpp"
 #include "read_output.hpp"
 
-#include <worker/body_writer.hpp>
+#include <worker/runners/body_writer.hpp>
 
 #include <doctest/doctest.h>
 

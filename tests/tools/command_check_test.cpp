@@ -1,6 +1,6 @@
 #include "temporary_folder.hpp"
 
-#include <worker/command_check.hpp>
+#include <worker/options/command_check.hpp>
 
 #include <doctest/doctest.h>
 

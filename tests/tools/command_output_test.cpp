@@ -1,6 +1,6 @@
 #include "read_output.hpp"
 
-#include <worker/command_output.hpp>
+#include <worker/runners/command_output.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <worker/event_text.hpp>
+#include <worker/report/event_text.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
 #include "delivered.hpp"
 
 #include <task_format/task_line.hpp>
-#include <worker/metadata.hpp>
+#include <worker/runners/metadata.hpp>
+#include <worker/runners/task_environment.hpp>
 #include <worker/task.hpp>
-#include <worker/task_environment.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <worker/metadata.hpp>
+#include <worker/runners/metadata.hpp>
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 #include <failed/options.hpp>
 #include <producer/options.hpp>
 #include <topology/options.hpp>
-#include <worker/options.hpp>
+#include <worker/options/options.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <worker/statistics.hpp>
+#include <worker/report/statistics.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <worker/substitution.hpp>
+#include <worker/runners/substitution.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <worker/task_environment.hpp>
+#include <worker/runners/task_environment.hpp>
 
 #include <doctest/doctest.h>
 

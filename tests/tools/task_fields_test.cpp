@@ -1,4 +1,4 @@
-#include <worker/task_fields.hpp>
+#include <worker/runners/task_fields.hpp>
 
 #include <doctest/doctest.h>
 

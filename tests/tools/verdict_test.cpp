@@ -1,5 +1,5 @@
+#include <worker/runners/verdict.hpp>
 #include <worker/task.hpp>
-#include <worker/verdict.hpp>
 
 #include <doctest/doctest.h>
 

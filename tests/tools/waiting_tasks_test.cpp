@@ -1,4 +1,4 @@
-#include <worker/waiting_tasks.hpp>
+#include <worker/services/waiting_tasks.hpp>
 
 #include <doctest/doctest.h>
 

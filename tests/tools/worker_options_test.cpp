@@ -1,7 +1,7 @@
 #include "scoped_environment.hpp"
 
-#include <worker/options.hpp>
-#include <worker/scheduling_options.hpp>
+#include <worker/options/options.hpp>
+#include <worker/options/scheduling_options.hpp>
 
 #include <doctest/doctest.h>
 

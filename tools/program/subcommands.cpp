@@ -10,7 +10,7 @@
 #include <producer/run.hpp>
 #include <topology/options.hpp>
 #include <topology/run.hpp>
-#include <worker/options.hpp>
+#include <worker/options/options.hpp>
 #include <worker/run.hpp>
 
 #include <algorithm>

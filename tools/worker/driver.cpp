@@ -3,7 +3,7 @@
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
-#include <worker/output_capture.hpp>
+#include <worker/runners/output_capture.hpp>
 #include <worker/task.hpp>
 
 #include <asio/co_spawn.hpp>

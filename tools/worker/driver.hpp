@@ -5,10 +5,10 @@
 #include <io/wake_up.hpp>
 #include <scheduler/scheduler.hpp>
 #include <task_format/message_id.hpp>
-#include <worker/ack_sender.hpp>
-#include <worker/fetcher.hpp>
-#include <worker/queue_consumer.hpp>
-#include <worker/runners.hpp>
+#include <worker/intake/ack_sender.hpp>
+#include <worker/intake/fetcher.hpp>
+#include <worker/intake/queue_consumer.hpp>
+#include <worker/runners/runners.hpp>
 
 #include <chrono>
 #include <cstddef>

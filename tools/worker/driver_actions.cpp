@@ -1,7 +1,7 @@
 #include <worker/driver.hpp>
 
 #include <io/escalate.hpp>
-#include <worker/event_text.hpp>
+#include <worker/report/event_text.hpp>
 
 #include <asio/co_spawn.hpp>
 

@@ -5,9 +5,9 @@
 #include <io/descriptor.hpp>
 #include <process/descendants.hpp>
 #include <process/environment.hpp>
-#include <worker/command_check.hpp>
-#include <worker/event_json.hpp>
-#include <worker/options.hpp>
+#include <worker/options/command_check.hpp>
+#include <worker/options/options.hpp>
+#include <worker/report/event_json.hpp>
 #include <worker/worker.hpp>
 
 #include <fmt/format.h>

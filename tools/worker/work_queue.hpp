@@ -4,11 +4,11 @@
 #include <broker/policy.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
-#include <worker/copy_publisher.hpp>
-#include <worker/lease_client.hpp>
-#include <worker/options.hpp>
-#include <worker/result_publisher.hpp>
-#include <worker/rungs.hpp>
+#include <worker/options/options.hpp>
+#include <worker/publish/copy_publisher.hpp>
+#include <worker/publish/lease_client.hpp>
+#include <worker/publish/result_publisher.hpp>
+#include <worker/publish/rungs.hpp>
 
 #include <cstdint>
 #include <deque>

@@ -2,8 +2,8 @@
 
 #include <io/escalate.hpp>
 #include <process/descendants.hpp>
-#include <worker/event_json.hpp>
-#include <worker/scheduling_options.hpp>
+#include <worker/options/scheduling_options.hpp>
+#include <worker/report/event_json.hpp>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>

@@ -10,12 +10,12 @@
 #include <io/wake_up.hpp>
 #include <scheduler/lifecycle.hpp>
 #include <worker/driver.hpp>
-#include <worker/monitor.hpp>
-#include <worker/options.hpp>
-#include <worker/pause_watch.hpp>
-#include <worker/queue_probe.hpp>
-#include <worker/queue_supervisor.hpp>
-#include <worker/roll_call_responder.hpp>
+#include <worker/intake/queue_supervisor.hpp>
+#include <worker/options/options.hpp>
+#include <worker/report/monitor.hpp>
+#include <worker/services/pause_watch.hpp>
+#include <worker/services/queue_probe.hpp>
+#include <worker/services/roll_call_responder.hpp>
 #include <worker/stop_watchdog.hpp>
 
 #include <asio/cancellation_signal.hpp>

@@ -2,7 +2,7 @@
 
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
-#include <worker/event_text.hpp>
+#include <worker/report/event_text.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>

@@ -1,0 +1,69 @@
+#pragma once
+
+#include <broker/carrier.hpp>
+#include <scheduler/actions.hpp>
+#include <scheduler/queue_counts.hpp>
+#include <worker/intake/ack_sender.hpp>
+#include <worker/intake/delivery_sink.hpp>
+#include <worker/work_queue.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+namespace taskwire::tools::worker {
+
+/// Executes the scheduler's polls and fetches for one queue. It has a channel of its own, so a
+/// request that hangs or is refused affects no other queue.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class fetcher {
+  public:
+    struct connections {
+        const client& tasks;
+        carrier& control;
+    };
+
+    /// `on_failed` gets the errors that concern this queue, but not those of a lost connection.
+    fetcher(connections over, work_queue& queue, std::size_t number, const delivery_sink& sink,
+            const in_flight& deliveries, ack_sender& acks,
+            std::function<void(const error&)> on_failed)
+        : over_(over),
+          queue_(queue),
+          sink_(sink),
+          deliveries_(deliveries),
+          acks_(acks),
+          on_failed_(std::move(on_failed)),
+          from_{.queue = number} {}
+
+    /// Returns nothing if it has failed.
+    asio::awaitable<std::optional<queue_counts>> poll();
+    /// Returns how many tasks are left in the queue, if the broker has said so.
+    asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
+    /// Closes the channel, after all acknowledgements. Ignores errors.
+    asio::awaitable<void> close();
+
+  private:
+    asio::awaitable<channel> usual_channel();
+    asio::awaitable<std::optional<channel>> probe_channel();
+    asio::awaitable<std::uint32_t> get(channel on, scheduling::origin from);
+    asio::awaitable<void> fetch_in_bulk(std::size_t count, scheduling::origin from);
+    scheduling::origin new_origin() { return {from_.queue, {}, ++channel_count_}; }
+    void report(const error& fault) const;
+
+    connections over_;
+    work_queue& queue_;
+    const delivery_sink& sink_;
+    const in_flight& deliveries_;
+    ack_sender& acks_;
+    std::function<void(const error&)> on_failed_;
+    channel channel_;
+    scheduling::origin from_; // of that channel
+    std::uint64_t channel_count_ = 0;
+    bool is_closed_ = false;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,127 @@
+#include <worker/options/result_options.hpp>
+
+#include <broker/work_queue_name.hpp>
+#include <cli/takes.hpp>
+#include <units/size.hpp>
+#include <worker/runners/task_fields.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// The LINE of `sh -c LINE`, also behind a wrapper such as `env`; "" if there is none.
+std::string shell_line_in(const std::vector<std::string>& command) {
+    static constexpr std::array<std::string_view, 6> shells{"sh",   "ash", "bash",
+                                                            "dash", "ksh", "zsh"};
+    const auto shell = std::ranges::find_if(command, [](std::string_view word) {
+        return std::ranges::count(shells, word.substr(word.rfind('/') + 1)) > 0;
+    });
+    const auto option = std::find_if(shell, command.end(), [](std::string_view word) {
+        return word.starts_with('-') && !word.starts_with("--") &&
+               word.find('c') != std::string_view::npos;
+    });
+    const auto line = std::find_if(option, command.end(),
+                                   [](std::string_view word) { return !word.starts_with('-'); });
+    return line == command.end() ? "" : *line;
+}
+
+void check_fields(const worker_options& options) {
+    if (options.stays_open)
+        throw usage_error(
+            "--fields cannot be combined with --stay-open, whose child reads each body itself");
+    for (const std::string& each : options.command)
+        if (each.starts_with("{.") && each.find('}') == std::string::npos)
+            throw usage_error(fmt::format(
+                "'{}' lacks its closing brace; put a name with spaces in quotes", each));
+    const std::vector<std::string> names = find_field_placeholders(shell_line_in(options.command));
+    if (!names.empty()) {
+        throw usage_error(
+            fmt::format(R"({{.{}}} cannot be part of a shell line, because a field could inject )"
+                        R"(code; write "${}" instead)",
+                        names.front(), field_variable(names.front())));
+    }
+}
+
+/// It is only a warning, because such arguments may be meant literally.
+void warn_of_unread_fields(worker_options& options) {
+    const auto names_field = [](const std::string& argument) {
+        return !find_field_placeholders(argument).empty() ||
+               !find_required_variables(argument).empty();
+    };
+    if (std::ranges::any_of(options.command, names_field))
+        options.shared.warnings.emplace_back(
+            "the command seems to use fields of the body, which need --fields before COMMAND");
+}
+
+/// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
+void warn_of_misplaced_option(worker_options& options, std::string_view name) {
+    const auto is_option = [name](std::string_view argument) {
+        return argument.substr(0, argument.find('=')) == name;
+    };
+    if (std::ranges::any_of(options.command, is_option))
+        options.shared.warnings.push_back(fmt::format(
+            "{} is passed to the command; if it is meant for the worker, put it before COMMAND",
+            name));
+}
+
+} // namespace
+
+option_group result_options(worker_options& out) {
+    using enum chain_format;
+    return {
+        "Fields and results",
+        {{"--fields", takes::nothing(out.reads_fields),
+          "Read the body as a JSON object, for {.name} in ARGs",
+          "{.a.b} is a nested field. Each field is also in $TASK_FIELD_NAME. A task that lacks a "
+          "field fails without a retry."},
+         {"--reply", takes::nothing(out.replies), "Send a task's stdout to its reply_to queue",
+          "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
+          "permanently. Any producer "
+          "can then make the worker write to any queue."},
+         {"--then", takes::text("QUEUE", out.next_queue),
+          "Publish each line of stdout as a task to QUEUE",
+          "This happens only if the command succeeds, and before its task is acknowledged."},
+         {"--then-format",
+          takes::one_of("HOW", out.next_format,
+                        {{"lines", lines}, {"null", null}, {"whole", whole}, {"jsonl", jsonl}}),
+          "How --then splits stdout into tasks",
+          "HOW is lines, null, whole or jsonl, like the producer's options of those names."},
+         {"--max-output",
+          takes::parsed("SIZE", out.output_size_max, parse_size, spell_size(out.output_size_max)),
+          "Fail a task that prints more for --reply or --then"}}};
+}
+
+void check_result_options(const command_line& line, worker_options& options) {
+    if (!options.reads_fields && !options.stays_open)
+        warn_of_unread_fields(options);
+    const bool chains = !options.next_queue.empty();
+    if (!chains)
+        warn_of_misplaced_option(options, "--then");
+    if (!options.replies)
+        warn_of_misplaced_option(options, "--reply");
+    if (!chains && line.typed.contains("--then-format"))
+        throw usage_error("--then-format needs --then");
+    if (!chains && !options.replies && line.typed.contains("--max-output"))
+        throw usage_error("--max-output needs --reply or --then");
+    if (!chains && !options.replies && !options.reads_fields)
+        return;
+    const char* const name = chains ? "--then" : options.replies ? "--reply" : "--fields";
+    if (options.command.empty())
+        throw usage_error(fmt::format("{} needs a COMMAND or --shell{}", name,
+                                      chains ? "; see also taskwire move" : ""));
+    if (options.batch_size)
+        throw usage_error(
+            fmt::format("{} works on single tasks, so it cannot be combined with --batch", name));
+    if (chains && !options.shared.must_exist)
+        check_work_queue_name(options.next_queue);
+    if (options.reads_fields)
+        check_fields(options);
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <cli/command_line.hpp>
+#include <worker/options/options.hpp>
+
+/// The options for a command's structured input and its results: --fields, --reply and --then.
+namespace taskwire::tools::worker {
+
+option_group result_options(worker_options& out);
+
+/// *Errors*: throws usage_error.
+void check_result_options(const command_line& line, worker_options& options);
+
+} // namespace taskwire::tools::worker

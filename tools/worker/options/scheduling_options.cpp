@@ -1,0 +1,241 @@
+#include <worker/options/scheduling_options.hpp>
+
+#include <cli/option_value.hpp>
+#include <cli/takes.hpp>
+#include <encoding/text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <random>
+#include <string_view>
+
+namespace taskwire::tools::worker {
+namespace {
+
+constexpr std::string_view decimal_digits = "0123456789";
+
+/// `10/s`, `100/5m`, or so many a second.
+std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
+    const std::size_t slash = text.find('/');
+    std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
+    if (!time.empty() && time.find_first_of(decimal_digits) != 0)
+        time.insert(time.begin(), '1');
+    std::uint64_t count = 0;
+    std::chrono::milliseconds span{0};
+    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, count).empty() ||
+        !parse_positive_duration(time, span).empty())
+        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
+    const std::chrono::nanoseconds least{1}; // rounds up: never faster than was asked for
+    interval = (span - least) / static_cast<std::int64_t>(count) + least;
+    return interval > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+}
+
+/// Splits a value of --queue at its commas, except at `\,`. Blanks around a comma are dropped.
+std::vector<std::string> split_queue_list(std::string_view list) {
+    std::vector<std::string> items;
+    std::size_t start = 0;
+    for (std::size_t at = 0; at < list.size(); ++at) {
+        if (list[at] == ',' && (at == 0 || list[at - 1] != '\\')) {
+            items.emplace_back(trimmed(list.substr(start, at - start)));
+            start = at + 1;
+        }
+    }
+    items.emplace_back(items.empty() ? list : trimmed(list.substr(start)));
+    return items;
+}
+
+std::string unescape_commas(std::string name) {
+    for (auto at = name.find("\\,"); at != std::string::npos; at = name.find("\\,", at + 1))
+        name.erase(at, 1);
+    return name;
+}
+
+/// Decodes systemd's `\xNN`. Unlike its %I this keeps '-', which is common in queue names.
+std::string unescape_instance(std::string name) {
+    constexpr std::size_t escape_size = 4;
+    for (auto at = name.find("\\x"); at != std::string::npos; at = name.find("\\x", at + 1)) {
+        const std::string digits = name.substr(at + 2, 2);
+        const char* const end = digits.data() + digits.size();
+        unsigned char byte = 0;
+        if (digits.size() == 2 && std::from_chars(digits.data(), end, byte, 16).ptr == end)
+            name.replace(at, escape_size, 1, static_cast<char>(byte));
+    }
+    return name;
+}
+
+/// A name may have colons, too.
+queue_choice parse_queue(const std::string& text) {
+    const std::size_t colon = text.find_last_not_of(decimal_digits);
+    if (colon == std::string::npos || text[colon] != ':')
+        return {unescape_commas(text)};
+    std::uint64_t weight = 0;
+    if (!parse_number(text.substr(colon + 1), {1, job_count_max}, weight).empty()) {
+        throw usage_error(fmt::format("--queue {0}: a weight is 1 to {1}; if that is the whole "
+                                      "name, write {0}:1",
+                                      text, job_count_max));
+    }
+    return {unescape_commas(text.substr(0, colon)), static_cast<std::uint32_t>(weight)};
+}
+
+/// Adds one item of --queue; returns its weight.
+std::uint32_t add_queue(const std::string& text, worker_options& out) {
+    refuse_url(text);
+    const queue_choice next = parse_queue(text);
+    if (const std::string fault = fault_of_name(next.name); !fault.empty())
+        throw usage_error("--queue " + fault);
+    if (std::ranges::count(out.queues, next.name, &queue_choice::name) > 0)
+        throw usage_error(fmt::format("--queue {} is given twice", next.name));
+    if (out.is_strict && next.weight > 1)
+        throw usage_error("--strict uses the order of the queues; remove their weights");
+    return out.queues.emplace_back(next).weight;
+}
+
+void check_batch(const worker_options& options) {
+    if (options.command.empty())
+        throw usage_error("--batch needs a COMMAND");
+    if (options.body_placeholder.empty())
+        return;
+    for (const std::string& argument : options.command) {
+        for (const std::string& each : {options.body_placeholder, std::string("{id}")})
+            if (argument.find(each) != std::string::npos)
+                throw usage_error(
+                    fmt::format("{0} cannot be used with --batch: the bodies are on stdin, or in "
+                                "{{file}}. If {0} is meant for COMMAND, add -I ''",
+                                each));
+    }
+}
+
+} // namespace
+
+option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
+    return {
+        "Queues, rate and batches",
+        {{"--queue", takes::texts("NAME[:N]", raw.queues),
+          "Serve NAME with weight N, instead of QUEUE",
+          "For several queues, repeat the option or give a list such as a:4,b. Write \\, for a "
+          "comma in a name. Queues that have tasks share the slots in proportion to their weights, "
+          "which default to 1. --jobs then defaults to the sum of the weights."},
+         {"--instance", takes::text("NAME", raw.instance),
+          "The %i of a systemd unit, as the default queue",
+          "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},
+         {"--strict", takes::nothing(out.is_strict), "Serve the queues in strict priority order",
+          "A queue is served only while all queues listed before it are empty."},
+         {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
+          "Limit how often tasks start, such as 10/s or 30/m",
+          "The limit applies to this worker alone. The other tasks stay in the queue."},
+         {"--burst", takes::number(raw.burst, {1, 65'535}),
+          "Number of tasks that may start at once under --rate",
+          "The default is what the rate allows in 100ms, and at least 1."},
+         {"--batch", takes::number(out.batch_size, {1, 10'000}),
+          "Give one command up to N bodies, one per line of stdin",
+          "If the command fails, each task of the batch is run again on its own."},
+         {"--batch-wait", takes::time(out.batch_wait), "How long to wait for a batch to fill"}}};
+}
+
+void read_operands(const std::vector<std::string>& arguments, const command_line& line,
+                   const raw_scheduling& raw, worker_options& out) {
+    const auto dashes = std::ranges::find(arguments, "--");
+    const auto is_word = [](const std::string& each) { return !each.empty() && each != "--"; };
+    const bool has_early_operand = std::ranges::count_if(line.operands, is_word) >
+                                   std::count_if(dashes, arguments.end(), is_word);
+    const bool has_queue_option = !raw.queues.empty() || !raw.instance.empty();
+    if (!has_queue_option || (has_early_operand && !line.typed.contains("--queue"))) {
+        out.queues = {{line.operands.front()}};
+        out.command.assign(line.operands.begin() + 1, line.operands.end());
+        return;
+    }
+    if (has_early_operand)
+        throw usage_error(
+            "with --queue, name every queue in that option, and put -- before COMMAND");
+    if (dashes != arguments.end())
+        out.command.assign(dashes + 1, arguments.end());
+    if (raw.queues.empty()) {
+        out.queues = {{unescape_instance(raw.instance)}};
+        return;
+    }
+    if (!out.command.empty() && line.given.contains("--shell") && !line.typed.contains("--queue")) {
+        throw usage_error(
+            "QUEUE conflicts with the queues in $TASKWIRE_QUEUE or --config; remove one of them");
+    }
+    std::size_t weight = 0;
+    for (const std::string& list : raw.queues)
+        for (const std::string& each : split_queue_list(list))
+            weight += add_queue(each, out);
+    if (!line.given.contains("--jobs") && !out.is_strict)
+        out.jobs = weight;
+}
+
+void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
+    if (!options.command.empty() && options.jobs > job_count_max) {
+        throw usage_error(fmt::format("the weights add up to {} slots, and the limit is {}; lower "
+                                      "them, or give --jobs",
+                                      options.jobs, job_count_max));
+    }
+    if (options.queues.size() > 1 && !options.shared.bind.empty()) {
+        throw usage_error("--bind needs a single queue, because each bound queue would get every "
+                          "task; bind them one by one with taskwire producer --create --bind");
+    }
+    if (options.batch_size)
+        check_batch(options);
+    if (options.batch_size && options.batch_wait > options.ack_deadline / 2)
+        throw usage_error("--batch-wait must be at most half of --ack-deadline");
+    if (options.rate.interval.count() == 0) {
+        if (raw.burst)
+            throw usage_error("--burst needs a --rate");
+        return;
+    }
+    const auto soon =
+        std::max<std::int64_t>(scheduling::rate_limiter::lead / options.rate.interval, 1);
+    options.rate.burst = raw.burst ? *raw.burst : soon;
+    // More bodies would only wait here.
+    options.prefetch_count =
+        static_cast<std::uint16_t>(std::min<std::int64_t>(options.prefetch_count, soon));
+}
+
+scheduling::scheduler_options make_scheduler_options(const worker_options& from) {
+    using scheduling::long_run_policy;
+    scheduling::scheduler_options result{
+        .batch_wait = from.batch_wait,
+        .weights = {},
+        .is_strict = from.is_strict,
+        .seed = from.queues.size() > 1 ? std::random_device{}() : 0,
+        .rate = from.rate,
+        .task_count_max = from.task_count_max,
+        .retries = from.retries,
+        .breaker_threshold = from.failure_count_max,
+        .counts_every_failure =
+            from.is_breaker_explicit || from.retries.at_end == scheduling::failure_action::drop,
+        .ack_deadline = from.ack_deadline,
+        .long_runs = from.shared.must_exist ? long_run_policy::warn : long_run_policy::lease,
+        .lease_time = from.lease_time,
+        .kills_on_loss = from.kills_on_lost,
+        .has_drain_timeout = from.drain_timeout.has_value(),
+        // Workers that poll cannot see each other, so none can tell who else may have got a retry.
+        .awaits_retries = from.exit_when_empty && from.queues.size() == 1};
+    for (const queue_choice& each : from.queues)
+        result.weights.push_back(each.weight);
+    if (from.command.empty()) { // each body on its way to stdout is a run
+        result.slot_count = result.prefetch = from.prefetch_count;
+        result.isolates_suspects = false;
+        result.long_runs = long_run_policy::ignore;
+    } else { // a consumer for each slot, so that a late acknowledgement costs only its own task
+        result.slot_count = result.consumer_count = from.jobs;
+        result.batch_size = std::min<std::uint64_t>(
+            from.batch_size.value_or(1), from.task_count_max.value_or(scheduling::unlimited));
+        result.prefetch = result.slot_count * result.batch_size;
+        if (from.stays_open) // each consumer gets the same share
+            result.prefetch *= std::max<std::size_t>(from.prefetch_count / from.jobs, 1);
+    }
+    return result;
+}
+
+scheduling::lifecycle_options make_lifecycle_options(const worker_options& from) {
+    return {.ends_when_empty = from.exit_when_empty,
+            .idle_time_max = from.exit_when_idle,
+            .time_max = from.time_max,
+            .drain_time_max = from.drain_timeout};
+}
+
+} // namespace taskwire::tools::worker

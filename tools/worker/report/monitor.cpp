@@ -1,0 +1,343 @@
+#include <worker/report/monitor.hpp>
+
+#include <broker/queue_stats.hpp>
+#include <broker/queues.hpp>
+#include <console/progress.hpp>
+#include <io/escalate.hpp>
+#include <io/host_name.hpp>
+#include <units/duration.hpp>
+#include <units/number.hpp>
+#include <worker/report/event_json.hpp>
+#include <worker/report/stderr_log.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <functional>
+
+namespace taskwire::tools::worker {
+namespace {
+
+constexpr std::chrono::seconds slot_check_interval{1};
+/// A healthy broker confirms a copy sooner.
+constexpr std::chrono::seconds stuck_time_max{3};
+constexpr std::chrono::seconds plain_interval{10};
+constexpr std::size_t plain_width = 1000;
+
+/// For a body on its way to stdout, these would only be noise.
+bool is_about_commands(scheduling::event_kind which) {
+    using enum scheduling::event_kind;
+    return which == killed_on_loss || which == killed_unrecognizable || which == queue_deleted;
+}
+
+} // namespace
+
+monitor::monitor(const strand& executor, const worker_options& options, reporter& say,
+                 const driver& tasks, const connection_watch& connection, carrier& by)
+    : strand_(executor),
+      options_(options),
+      say_(say),
+      driver_(tasks),
+      connection_(connection),
+      by_(by),
+      counts_(clock::now()),
+      queues_(options.queues.size(), health::queue_health(options.stall_time)),
+      ticker_(executor, say),
+      next_count_(executor),
+      next_slot_check_(executor),
+      next_report_(executor) {
+    for (const queue_choice& each : options.queues)
+        metrics_.add_queue(each.name);
+    if (const auto& where = options.health_address) {
+        try {
+            server_.emplace(executor, *where, [this](const auto& asked) { return respond(asked); });
+        } catch (const std::system_error& fault) {
+            throw usage_error(fmt::format("--health: cannot listen on {}: {}; give another address",
+                                          where->text(), fault.code().message()),
+                              exit_code::configuration);
+        }
+    }
+    report();
+}
+
+void monitor::on_working() {
+    phase_ = health::service_phase::ready;
+    report();
+    const bool is_plain = options_.shared.progress == progress_choice::plain;
+    ticker_.start({is_plain, plain_interval, plain_width},
+                  [this, begin = clock::now() + redrawn_line::interval](std::size_t width) {
+                      return clock::now() < begin ? "" : status(width);
+                  });
+    if (server_ || is_plain || say_.line().enabled())
+        asio::co_spawn(strand_, count_tasks(), escalate);
+    if (server_ || manager_)
+        asio::co_spawn(strand_, watch_slots(), escalate);
+}
+
+void monitor::on_draining() {
+    say_.line().buffer().set_wait_max(log_wait_at_stop);
+    if (std::exchange(phase_, health::service_phase::stopping) != health::service_phase::stopping)
+        report();
+}
+
+void monitor::on_closing() {
+    on_draining();
+    is_closing_ = true;
+    ticker_.stop();
+    next_count_.now();
+    next_slot_check_.now();
+}
+
+void monitor::stop() {
+    on_closing();
+    is_stopped_ = true;
+    next_report_.cancel();
+    if (server_)
+        server_->stop();
+}
+
+// --- for people
+
+void monitor::on_event(const scheduling::task_event& what) {
+    metrics_.on_event(what);
+    if (what.kind == scheduling::event_kind::over || what.kind == scheduling::event_kind::delayed)
+        stuck_since_.reset();
+    if (what.kind == scheduling::event_kind::over)
+        counts_.add(what.end, clock::now());
+    log(what);
+}
+
+void monitor::log(const scheduling::task_event& what) {
+    const queue_choice& queue = options_.queues[what.queue.value_or(0)];
+    if (options_.command.empty() && is_about_commands(what.kind))
+        return;
+    const event_line line =
+        describe(what, {queue.failed, options_.ack_deadline,
+                        options_.queues.size() > 1 ? std::string_view(queue.name) : ""});
+    if (options_.logs_json) {
+        const auto text = event_json(what, line, what.queue ? queue.name : "", say_.verbosity());
+        if (!text.empty())
+            say_.line().print(text);
+        return;
+    }
+    say(line, what.remedy);
+}
+
+void monitor::say(const event_line& line, const std::string& remedy) {
+    switch (line.level) {
+    case event_level::silent:
+        return;
+    case event_level::detail:
+        return say_.detail(line.text);
+    case event_level::info:
+        return say_.info(line.text);
+    case event_level::warning:
+        return say_.warning(line.text);
+    case event_level::error:
+        return say_.error(line.text, remedy);
+    }
+}
+
+std::string monitor::status(std::size_t width) {
+    worker_status now{.ok = counts_.done(),
+                      .next_retry_in = counts_.next_retry_in(clock::now()),
+                      .failed = counts_.failed(),
+                      .busy = std::min(driver_.tasks().busy_count(), slot_count()),
+                      .slots = slot_count(),
+                      .rate_per_s = counts_.rate_per_s(clock::now()),
+                      .paused =
+                          driver_.tasks().is_any_breaker_open() || driver_.tasks().is_any_paused(),
+                      .is_connected = connection_.is_connected()};
+    if (counts_.retried() > 0)
+        now.retried = counts_.retried();
+    for (const health::queue_health& each : queues_)
+        if (const auto count = each.ready(clock::now()))
+            now.ready = now.ready.value_or(0) + *count;
+    return render(now, width);
+}
+
+void monitor::summarize(std::uint64_t written) {
+    const auto now = clock::now();
+    if (options_.command.empty()) {
+        const auto elapsed = counts_.elapsed(now);
+        const double s = static_cast<double>(std::max<std::int64_t>(elapsed.count(), 1)) / 1000.0;
+        std::string line =
+            fmt::format("{} written in {}", counts_.done(), format_duration(elapsed));
+        if (counts_.done() > 0) {
+            line += fmt::format(" ({}, {})", format_rate(static_cast<double>(counts_.done()) / s),
+                                format_byte_rate(static_cast<double>(written) / s));
+        }
+        return say_.plain(line);
+    }
+    worker_summary summary = counts_.summarize(now, options_.jobs);
+    if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::failure_action::keep)
+        summary.failed_queue = options_.queues.front().failed;
+    if (driver_.tasks().is_any_breaker_open())
+        say_.warning(fmt::format(
+            "exiting while every task{} is failing; fix the cause before you restart the worker",
+            queues_.size() > 1 ? " of a queue" : ""));
+    say_.plain(render(summary));
+}
+
+// --- for programs
+
+asio::awaitable<void> monitor::count_tasks() {
+    co_await next_count_.wait_for(redrawn_line::interval); // a short run asks nothing
+    while (!is_closing_) {
+        for (std::size_t queue = 0; queue < queues_.size() && !is_closing_; ++queue)
+            if (connection_.is_connected() && !driver_.queues()[queue].loss)
+                co_await count_tasks_of(queue);
+        if (!is_closing_)
+            co_await next_count_.wait_for(health::queue_health::count_interval);
+    }
+}
+
+/// Not on a consumer's channel: a refusal would close that.
+asio::awaitable<void> monitor::count_tasks_of(std::size_t queue) {
+    queues_[queue].on_asked(clock::now());
+    try {
+        const queue_counts counts = co_await read_queue_counts(by_, options_.queues[queue].name);
+        queues_[queue].on_counts(counts,
+                                 {driver_.consumer_count(queue) > 0,
+                                  driver_.tasks().awaits_task(queue),
+                                  driver_.queues()[queue].delivery_count},
+                                 clock::now());
+    } catch (const error& refusal) {
+        const bool is_unavailable = refusal.code() == reply_code::not_found || is_away(refusal);
+        queues_[queue].on_refused(is_unavailable && !by_.is_blocked());
+    }
+}
+
+health::probe_obstacle monitor::probe_obstacle() const {
+    if (by_.is_blocked())
+        return health::probe_obstacle::alarm;
+    return by_.awaits_confirm() ? health::probe_obstacle::pending_confirm
+                                : health::probe_obstacle::none;
+}
+
+/// Apart from count_tasks(), which may wait behind the very copy that holds a slot.
+asio::awaitable<void> monitor::watch_slots() {
+    while (!is_closing_) {
+        if (!driver_.tasks().is_stuck())
+            stuck_since_.reset();
+        else if (!stuck_since_)
+            stuck_since_ = clock::now();
+        co_await next_slot_check_.wait_for(slot_check_interval);
+    }
+}
+
+bool monitor::is_stuck() const {
+    return stuck_since_ && clock::now() - *stuck_since_ >= stuck_time_max &&
+           driver_.tasks().is_stuck();
+}
+
+std::string monitor::why_not_live() const {
+    return connection_.is_connected() ? "" : "no connection to the broker";
+}
+
+std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
+    if (!connection_.is_connected())
+        return why_not_live();
+    if (driver_.tasks().is_draining())
+        return "shutting down: it takes no more tasks";
+    if (is_stuck())
+        return by_.is_blocked() ? "all slots are stuck: the broker has a memory or disk alarm"
+                                : "all slots are stuck: their tasks cannot be started or moved to "
+                                  "another queue; see the log";
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        if (const auto& loss = driver_.queues()[queue].loss)
+            return loss->problem;
+        const std::string& name = options_.queues[queue].name;
+        const std::string problem = connection_.awaits_queue(name)
+                                        ? "is unavailable"
+                                        : queues_[queue].problem(clock::now(), probe_obstacle());
+        if (!problem.empty())
+            return fmt::format("queue '{}' {}", name, problem);
+    }
+    if (!connection_.binding_problem().empty())
+        return connection_.binding_problem();
+    if (phase_ != health::service_phase::ready)
+        return "starting";
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        if (only_for.value_or(queue) != queue)
+            continue;
+        if (driver_.tasks().is_paused(queue))
+            return fmt::format("queue '{}' is paused", options_.queues[queue].name);
+        if (driver_.tasks().is_breaker_open(queue)) {
+            return queues_.size() == 1 ? "paused: every task fails"
+                                       : fmt::format("paused: every task of queue '{}' fails",
+                                                     options_.queues[queue].name);
+        }
+    }
+    return {};
+}
+
+health::response monitor::respond(const health::request& asked) const {
+    const bool is_default_check = asked.method == "OPTIONS" && asked.path == "/"; // of HAProxy
+    const std::string_view path = is_default_check ? "/ready" : asked.path;
+    if (path == "/live" || path == "/ready") {
+        const std::string problem = path == "/live" ? why_not_live() : why_not_ready();
+        return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n"};
+    }
+    if (path != "/metrics")
+        return {404, "not found; use /live, /ready or /metrics\n"};
+    const auto now = clock::now();
+    health::gauges state{.running = std::min(driver_.tasks().busy_count(), slot_count()),
+                         .slots = slot_count(),
+                         .oldest_running = now - std::min(now, driver_.tasks().oldest_start()),
+                         .is_connected = connection_.is_connected(),
+                         .is_ready = why_not_ready().empty()};
+    for (const health::queue_health& each : queues_)
+        state.ready_tasks.push_back(state.is_connected ? each.ready(now) : std::nullopt);
+    return {200, metrics_.render(state)};
+}
+
+worker_report monitor::report_on(std::size_t queue) const {
+    using scheduling::task_outcome;
+    const work_queue& of = driver_.queues()[queue];
+    worker_report result{.host = host_name(),
+                         .pid = static_cast<std::uint64_t>(::getpid()),
+                         .version = version_number(),
+                         .slots = slot_count(),
+                         .busy = std::min(driver_.tasks().busy_count(), slot_count()),
+                         .not_ready = why_not_ready(queue),
+                         .consumers = driver_.consumer_count(queue) +
+                                      driver_.lingering_consumer_count(queue),
+                         .done = metrics_.count_of(queue, task_outcome::done),
+                         .retried = metrics_.count_of(queue, task_outcome::retried),
+                         .failed = metrics_.count_of(queue, task_outcome::failed),
+                         .is_paused = driver_.tasks().is_paused(queue),
+                         .is_queue_unavailable = of.loss || connection_.awaits_queue(of.name),
+                         .retry_delays = options_.retries.delays.times};
+    const auto now = clock::now();
+    for (const auto& [number, each] : driver_.tasks().held_tasks()) {
+        if (each.queue() != queue)
+            continue;
+        ++(each.slot() ? result.running : result.prefetched);
+        if (const auto age = each.ran_for(now); age && each.slot())
+            result.oldest_tasks.push_back({each.facts.id, *age});
+    }
+    std::ranges::sort(result.oldest_tasks, std::greater{}, &worker_report::running_task::age);
+    result.oldest_tasks.resize(std::min(result.oldest_tasks.size(), worker_report::task_count_max));
+    return result;
+}
+
+void monitor::report() {
+    if (!manager_ || is_stopped_)
+        return;
+    const std::string problem = why_not_ready();
+    if (connection_.is_in_outage())
+        manager_.on_outage();
+    manager_.report(phase_, problem.empty() ? status(plain_width) : problem,
+                    driver_.tasks().busy_count() > 0);
+    next_report_.expires_after(manager_.interval());
+    next_report_.async_wait([this](std::error_code replaced) {
+        if (!replaced)
+            report();
+    });
+}
+
+} // namespace taskwire::tools::worker

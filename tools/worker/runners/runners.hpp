@@ -1,0 +1,36 @@
+#pragma once
+
+#include <worker/runners/process_runner.hpp>
+#include <worker/runners/stay_open_runner.hpp>
+#include <worker/runners/stdout_runner.hpp>
+
+#include <utility>
+#include <variant>
+
+namespace taskwire::tools::worker {
+
+template <runner... Runners>
+using one_runner_of = std::variant<Runners...>;
+
+using any_runner = one_runner_of<process_runner, stay_open_runner, stdout_runner>;
+
+inline any_runner make_runner(runner_context context) {
+    if (context.options.command.empty())
+        return any_runner(std::in_place_type<stdout_runner>, std::move(context));
+    if (context.options.stays_open)
+        return any_runner(std::in_place_type<stay_open_runner>, std::move(context));
+    return any_runner(std::in_place_type<process_runner>, std::move(context));
+}
+
+/// Calls `use` if the runner is long-lived, and returns true then.
+template <class Function>
+bool if_long_lived(any_runner& which, Function use) {
+    const auto visitor = [&use]<class Runner>(Runner& each) {
+        if constexpr (long_lived_runner<Runner>)
+            use(each);
+        return long_lived_runner<Runner>;
+    };
+    return std::visit(visitor, which);
+}
+
+} // namespace taskwire::tools::worker

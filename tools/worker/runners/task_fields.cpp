@@ -1,0 +1,183 @@
+#include <worker/runners/task_fields.hpp>
+
+#include <encoding/text.hpp>
+#include <input/json_object.hpp>
+#include <worker/runners/task_environment.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <span>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::string_view field_prefix = "TASK_FIELD_";
+/// The kernel refuses an argument or a variable of 128 KiB.
+constexpr std::size_t field_size_max = 100 * std::size_t{1024};
+constexpr std::size_t shown_field_name_size = 60;
+
+std::string_view text_of(const json_member& member) {
+    return member.is_string() ? member.text : member.source;
+}
+
+/// Of several with that name the last counts, as in jq and Python.
+const json_member* find_last(const json_object& object, std::string_view name) {
+    const auto found = std::find_if(object.members.rbegin(), object.members.rend(),
+                                    [name](const json_member& each) { return each.name == name; });
+    return found == object.members.rend() || found->source == "null" ? nullptr : &*found;
+}
+
+/// A name can contain dots itself, as the columns of a spreadsheet do.
+// NOLINTNEXTLINE(misc-no-recursion): once for each dot in the command line
+std::optional<std::string> find_path(const json_object& object, std::string_view path) {
+    if (const json_member* const whole = find_last(object, path))
+        return std::string(text_of(*whole));
+    for (std::size_t dot = path.find('.'); dot != std::string_view::npos;
+         dot = path.find('.', dot + 1)) {
+        const json_member* const outer = find_last(object, path.substr(0, dot));
+        json_object inner;
+        if (outer != nullptr && outer->is_object() && !split_fields(outer->source, inner))
+            if (auto found = find_path(inner, path.substr(dot + 1)))
+                return found;
+    }
+    return std::nullopt;
+}
+
+std::string describe_missing(const json_object& object, std::string_view name) {
+    const auto similar = std::ranges::find_if(object.members, [name](const json_member& each) {
+        return each.name != name && field_variable(each.name) == field_variable(name);
+    });
+    return fmt::format(
+        "field '{}' is missing or null{}", name,
+        similar == object.members.end() ? "" : fmt::format("; did you mean '{}'?", similar->name));
+}
+
+/// Why no process can get this text; "" if one can.
+std::string check_value(std::string_view name, std::string_view text) {
+    const char* const problem = text.find('\0') != std::string_view::npos ? "contains NUL"
+                                : text.size() > field_size_max            ? "is larger than 100 KiB"
+                                                                          : nullptr;
+    return problem == nullptr ? ""
+                              : fmt::format("field '{}' {}, so the command must read it from stdin",
+                                            name.substr(0, shown_field_name_size), problem);
+}
+
+struct field_value {
+    const json_member* member = nullptr;
+    std::string fault = {}; // why there is no variable
+};
+
+std::map<std::string, field_value, std::less<>> map_to_variables(const json_object& object) {
+    std::map<std::string, field_value, std::less<>> result;
+    for (const json_member& each : object.members) {
+        const std::string variable = field_variable(each.name);
+        field_value& value = result[variable];
+        if (value.member != nullptr && value.member->name != each.name) {
+            value.fault = fmt::format("fields '{}' and '{}' have the same variable; use {{.name}}",
+                                      value.member->name.substr(0, shown_field_name_size),
+                                      each.name.substr(0, shown_field_name_size));
+        } else if (value.fault.empty()) {
+            value = {&each, check_value(each.name, text_of(each))};
+        }
+    }
+    std::erase_if(result, [](const auto& each) {
+        return each.second.fault.empty() && each.second.member->source == "null";
+    });
+    return result;
+}
+
+std::string read_variables(const json_object& object, const std::vector<std::string>& command,
+                           const std::function<void(const std::string&)>& warn, task_fields& out) {
+    const auto values = map_to_variables(object);
+    for (const std::string& argument : command) {
+        for (const std::string_view name : find_required_variables(argument)) {
+            const auto found = values.find(name);
+            if (found == values.end() && variable_name("", name) != name)
+                return fmt::format("${} is not set, because variables are in upper case", name);
+            if (found == values.end())
+                return fmt::format("the field for ${} is missing or null", name);
+            if (!found->second.fault.empty())
+                return found->second.fault;
+        }
+    }
+    for (const auto& [name, value] : values)
+        if (value.fault.empty())
+            out.variables.push_back(fmt::format("{}={}", name, text_of(*value.member)));
+        else
+            warn(fmt::format("${} is not set: {}", name.substr(0, shown_field_name_size),
+                             value.fault));
+    return {};
+}
+
+} // namespace
+
+std::string read_fields(std::string_view body, const std::vector<std::string>& command,
+                        bool has_placeholders, const std::function<void(const std::string&)>& warn,
+                        task_fields& out) {
+    std::vector<std::string> names;
+    for (const std::string& argument :
+         std::span(command).subspan(has_placeholders ? 1 : command.size()))
+        for (std::string& each : find_field_placeholders(argument))
+            names.push_back(std::move(each));
+    json_object object;
+    if (const auto fault = split_fields(body, object)) {
+        return fmt::format("the body is not a JSON object{}{}",
+                           names.empty() ? ""
+                                         : fmt::format(", so it has no field '{}'", names.front()),
+                           trimmed(body).starts_with('{') ? fmt::format(" ({})", fault->text) : "");
+    }
+    for (const std::string& name : names) {
+        std::optional<std::string> text = find_path(object, name);
+        if (!text)
+            return describe_missing(object, name);
+        if (std::string fault = check_value(name, *text); !fault.empty())
+            return fault;
+        out.placeholders.emplace_back(fmt::format("{{.{}}}", name), *std::move(text));
+    }
+    return read_variables(object, command, warn, out);
+}
+
+void set_field_variables(const task_fields& fields, std::vector<std::string>& environment) {
+    std::erase_if(environment,
+                  [](const std::string& each) { return each.starts_with(field_prefix); });
+    environment.insert(environment.end(), fields.variables.begin(), fields.variables.end());
+}
+
+std::vector<std::string> find_field_placeholders(std::string_view text) {
+    std::vector<std::string> names;
+    for (std::size_t at = text.find("{."); at != std::string_view::npos;
+         at = text.find("{.", at + 1)) {
+        const std::size_t end = text.find_first_of("{}", at + 2);
+        const bool is_go_template = text.substr(0, at).ends_with('{');
+        if (end != std::string_view::npos && text[end] == '}' && end > at + 2 && !is_go_template)
+            names.emplace_back(text.substr(at + 2, end - at - 2));
+    }
+    return names;
+}
+
+std::vector<std::string_view> find_required_variables(std::string_view text) {
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+    std::vector<std::string_view> result;
+    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
+         at = text.find(field_prefix, at + 1)) {
+        const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
+        const std::string_view after =
+            text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
+        const bool has_default = after.find_first_of("-=+") == 0;
+        if (text.substr(0, at).ends_with('$') ||
+            (text.substr(0, at).ends_with("${") && !has_default))
+            result.push_back(text.substr(at, end - at));
+    }
+    return result;
+}
+
+std::string field_variable(std::string_view name) {
+    return variable_name(field_prefix, name);
+}
+
+} // namespace taskwire::tools::worker
