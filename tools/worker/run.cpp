@@ -69,11 +69,11 @@ int run(const invocation& call) {
         return to_int(exit_code::ok);
     }
     refuse_late_subcommand(options.queues.front().name, call.arguments);
-    if (options.command.empty() && was_closed(STDOUT_FILENO))
+    if (options.runner() == runner_kind::print && was_closed(STDOUT_FILENO))
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
     const connect_options to = resolve(options.shared, call.tool);
     console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
-    if (!options.command.empty() && !can_execute_command(options, out.says))
+    if (options.runs_commands() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);
     worker work(out.io, options, to, out.says,
                 std::make_shared<descendants>(out.io.get_executor()));

@@ -176,7 +176,7 @@ asio::awaitable<void> worker::open() {
         co_return;
     for (std::size_t each = 0; each < queues_.size(); ++each)
         co_await pauses_.check(each);
-    if (!options_.command.empty())
+    if (options_.runs_commands())
         co_await queues_.front().copies.check_permission();
     if (!options_.next_queue.empty())
         co_await open_next_queue();

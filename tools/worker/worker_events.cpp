@@ -117,7 +117,7 @@ void worker::fail(const advice& what) {
 }
 
 std::string worker::running_tasks() const {
-    return options_.command.empty() ? "" : describe_tasks(scheduler_.running_ids());
+    return options_.runs_commands() ? describe_tasks(scheduler_.running_ids()) : "";
 }
 
 // --- what the lifecycle decides

@@ -23,7 +23,7 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
             fmt::format("'{}' is a stream, which would deliver every task to every worker",
                         queue.name),
             "tasks need a quorum or a classic queue", exit_code::configuration};
-    if (!options.shared.must_exist || options.command.empty())
+    if (!options.shared.must_exist || !options.runs_commands())
         co_return std::nullopt;
     const bool has_failed_queue = co_await may_exist(on, queue.failed);
     if (has_failed_queue)

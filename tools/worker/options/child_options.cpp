@@ -43,7 +43,7 @@ void check_child_options(const command_line& line, const worker_options& options
         for (const char* each : {"--start-timeout", "--child-max-tasks", "--child-max-memory"})
             if (line.typed.contains(each))
                 throw usage_error(fmt::format("{} needs --stay-open", each));
-        if (options.writes_json && !options.command.empty())
+        if (options.writes_json && options.runs_commands())
             throw usage_error("--jsonl is for a worker without a COMMAND, or with --stay-open; see "
                               "also --log-format");
         return;

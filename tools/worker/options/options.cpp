@@ -43,7 +43,7 @@ void name_failed_queues(worker_options& options, std::string choice) {
         choice.clear();
     }
     for (queue_choice& each : options.queues) {
-        if (!options.command.empty() && !options.shared.must_exist)
+        if (options.runs_commands() && !options.shared.must_exist)
             check_work_queue_name(each.name);
         each.failed = choice.empty() ? failed_queue_of(each.name) : choice;
         if (std::ranges::count(options.queues, choice, &queue_choice::name) > 0) {
@@ -78,13 +78,13 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
     } else if (!options.command.empty() && options.command.front().empty()) {
         throw usage_error("COMMAND is empty");
     }
-    if (raw.requires_command && options.command.empty())
+    if (raw.requires_command && !options.runs_commands())
         refuse_missing_command(options.shared.config);
     if (!raw.scheduling.instance.empty() && !options.drain_timeout)
         options.drain_timeout = instance_drain_timeout;
     check_child_options(line, options);
     check_result_options(line, options);
-    if (options.stays_open && !line.given.contains("--prefetch"))
+    if (options.runner() == runner_kind::stay_open && !line.given.contains("--prefetch"))
         options.prefetch_count = 1; // make_scheduler_options raises it to one for each slot
     if (raw.once) {
         if (options.task_count_max.value_or(1) != 1)

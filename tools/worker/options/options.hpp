@@ -29,6 +29,13 @@ struct queue_choice {
 /// How --then splits a command's stdout into tasks.
 enum class chain_format { lines, null, whole, jsonl };
 
+/// How the worker executes a task.
+enum class runner_kind {
+    print,     // writes its body to stdout
+    process,   // starts the command for it
+    stay_open, // sends it to a long-lived command
+};
+
 /// The command line of taskwire-worker.
 struct worker_options {
     shared_options shared;
@@ -85,6 +92,12 @@ struct worker_options {
     std::optional<health::address> health_address;
     std::chrono::milliseconds stall_time{30'000};
 
+    runner_kind runner() const {
+        if (command.empty())
+            return runner_kind::print;
+        return stays_open ? runner_kind::stay_open : runner_kind::process;
+    }
+    bool runs_commands() const { return runner() != runner_kind::print; }
     char terminator() const { return null_terminated ? '\0' : '\n'; }
 };
 

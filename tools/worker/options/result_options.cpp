@@ -32,7 +32,7 @@ std::string shell_line_in(const std::vector<std::string>& command) {
 }
 
 void check_fields(const worker_options& options) {
-    if (options.stays_open)
+    if (options.runner() == runner_kind::stay_open)
         throw usage_error(
             "--fields cannot be combined with --stay-open, whose child reads each body itself");
     for (const std::string& each : options.command)
@@ -98,7 +98,7 @@ option_group result_options(worker_options& out) {
 }
 
 void check_result_options(const command_line& line, worker_options& options) {
-    if (!options.reads_fields && !options.stays_open)
+    if (!options.reads_fields && options.runner() != runner_kind::stay_open)
         warn_of_unread_fields(options);
     const bool chains = !options.next_queue.empty();
     if (!chains)
@@ -112,7 +112,7 @@ void check_result_options(const command_line& line, worker_options& options) {
     if (!chains && !options.replies && !options.reads_fields)
         return;
     const char* const name = chains ? "--then" : options.replies ? "--reply" : "--fields";
-    if (options.command.empty())
+    if (!options.runs_commands())
         throw usage_error(fmt::format("{} needs a COMMAND or --shell{}", name,
                                       chains ? "; see also taskwire move" : ""));
     if (options.batch_size)

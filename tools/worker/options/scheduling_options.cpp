@@ -93,7 +93,7 @@ std::uint32_t add_queue(const std::string& text, worker_options& out) {
 }
 
 void check_batch(const worker_options& options) {
-    if (options.command.empty())
+    if (!options.runs_commands())
         throw usage_error("--batch needs a COMMAND");
     if (options.body_placeholder.empty())
         return;
@@ -168,7 +168,7 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
 }
 
 void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
-    if (!options.command.empty() && options.jobs > job_count_max) {
+    if (options.runs_commands() && options.jobs > job_count_max) {
         throw usage_error(fmt::format("the weights add up to {} slots, and the limit is {}; lower "
                                       "them, or give --jobs",
                                       options.jobs, job_count_max));
@@ -216,7 +216,7 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .awaits_retries = from.exit_when_empty && from.queues.size() == 1};
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
-    if (from.command.empty()) { // each body on its way to stdout is a run
+    if (from.runner() == runner_kind::print) { // each body on its way to stdout is a run
         result.slot_count = result.prefetch = from.prefetch_count;
         result.isolates_suspects = false;
         result.long_runs = long_run_policy::ignore;
@@ -225,7 +225,7 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         result.batch_size = std::min<std::uint64_t>(
             from.batch_size.value_or(1), from.task_count_max.value_or(scheduling::unlimited));
         result.prefetch = result.slot_count * result.batch_size;
-        if (from.stays_open) // each consumer gets the same share
+        if (from.runner() == runner_kind::stay_open) // each consumer gets the same share
             result.prefetch *= std::max<std::size_t>(from.prefetch_count / from.jobs, 1);
     }
     return result;

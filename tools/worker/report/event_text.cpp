@@ -202,7 +202,7 @@ std::string describe_tasks(const std::vector<std::string>& ids) {
 event_line describe(const scheduling::lifecycle_event& what, const worker_options& options,
                     std::string_view hosts) {
     using end = scheduling::lifecycle_event_kind;
-    const std::string running = options.command.empty() ? "" : describe_tasks(what.running);
+    const std::string running = options.runs_commands() ? describe_tasks(what.running) : "";
     switch (what.kind) {
     case end::idle_for_long:
         return {event_level::detail,

@@ -112,7 +112,7 @@ void monitor::on_event(const scheduling::task_event& what) {
 
 void monitor::log(const scheduling::task_event& what) {
     const queue_choice& queue = options_.queues[what.queue.value_or(0)];
-    if (options_.command.empty() && is_about_commands(what.kind))
+    if (options_.runner() == runner_kind::print && is_about_commands(what.kind))
         return;
     const event_line line =
         describe(what, {queue.failed, options_.ack_deadline,
@@ -161,7 +161,7 @@ std::string monitor::status(std::size_t width) {
 
 void monitor::summarize(std::uint64_t written) {
     const auto now = clock::now();
-    if (options_.command.empty()) {
+    if (options_.runner() == runner_kind::print) {
         const auto elapsed = counts_.elapsed(now);
         const double s = static_cast<double>(std::max<std::int64_t>(elapsed.count(), 1)) / 1000.0;
         std::string line =

@@ -56,7 +56,7 @@ class monitor {
     asio::awaitable<void> watch_slots();
     bool is_stuck() const;
     std::string status(std::size_t width);
-    std::size_t slot_count() const { return options_.command.empty() ? 1 : options_.jobs; }
+    std::size_t slot_count() const { return options_.runs_commands() ? options_.jobs : 1; }
     /// Both are "" if all is well.
     std::string why_not_live() const;
     /// `only_for`: a queue, which the pause or the breaker of another does not affect.

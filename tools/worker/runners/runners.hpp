@@ -15,9 +15,9 @@ using one_runner_of = std::variant<Runners...>;
 using any_runner = one_runner_of<process_runner, stay_open_runner, stdout_runner>;
 
 inline any_runner make_runner(runner_context context) {
-    if (context.options.command.empty())
+    if (context.options.runner() == runner_kind::print)
         return any_runner(std::in_place_type<stdout_runner>, std::move(context));
-    if (context.options.stays_open)
+    if (context.options.runner() == runner_kind::stay_open)
         return any_runner(std::in_place_type<stay_open_runner>, std::move(context));
     return any_runner(std::in_place_type<process_runner>, std::move(context));
 }
