@@ -50,11 +50,11 @@ taskwire_add_room(task_format
         task_parser.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES child_supervisor.cpp consumer_set.cpp deliveries.cpp dispatch.cpp end_status.cpp
-        endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp lease_course.cpp
-        lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp overtaken_tasks.cpp
+    SOURCES ack_queue.cpp child_supervisor.cpp consumer_set.cpp deliveries.cpp dispatch.cpp
+        end_status.cpp endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp
+        lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp
         poller.cpp queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp
-        task.cpp
+        task.cpp task_history.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
@@ -88,8 +88,8 @@ taskwire_add_room(input
 taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp file_name.cpp
         high_priority_rungs.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
-        retry_delays.cpp work_queue_name.cpp
-    USES taskwire_tools_cli taskwire_tools_scheduler taskwire_tools_task_format)
+        retry_delays.cpp side_channel.cpp work_queue_name.cpp
+    USES taskwire_tools_cli taskwire_tools_task_format)
 taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
@@ -107,15 +107,14 @@ taskwire_add_room(producer
     USES taskwire_tools_broker taskwire_tools_input taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
-    SOURCES driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp worker.cpp
-        worker_events.cpp
+    SOURCES connections.cpp driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp
+        worker.cpp worker_events.cpp
         intake/ack_sender.cpp intake/fetcher.cpp intake/in_flight.cpp intake/queue_consumer.cpp
-        intake/queue_setup.cpp intake/queue_supervisor.cpp
+        intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/help_text.cpp
         options/option_table.cpp options/options.cpp options/result_options.cpp
         options/scheduling_options.cpp
         publish/copy_publisher.cpp publish/lease_client.cpp publish/result_publisher.cpp
-        publish/rungs.cpp
         report/event_json.cpp report/event_text.cpp report/monitor.cpp report/statistics.cpp
         report/stderr_log.cpp
         runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp
@@ -124,8 +123,9 @@ taskwire_add_room(worker
         runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
         runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
         runners/verdict.cpp
-        services/pause_watch.cpp services/queue_probe.cpp services/roll_call_responder.cpp
-        services/waiting_tasks.cpp
+        services/empty_check.cpp services/pause_watch.cpp services/queue_counter.cpp
+        services/queue_sampler.cpp services/queue_supervisor.cpp services/retry_monitor.cpp
+        services/roll_call_responder.cpp services/waiting_tasks.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(check

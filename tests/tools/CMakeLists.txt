@@ -29,9 +29,9 @@ taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
     breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
-    expected_tasks_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
+    idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
     lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
-    scheduler_results_test.cpp scheduler_test.cpp)
+    scheduler_pause_test.cpp scheduler_results_test.cpp scheduler_test.cpp task_history_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
         COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
@@ -45,7 +45,8 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
-    event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp header_scaling_test.cpp
+    event_text_test.cpp expected_retries_test.cpp file_name_test.cpp finished_tasks_test.cpp
+    header_scaling_test.cpp
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
@@ -109,7 +110,7 @@ add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
-    SUITES delay policies result_faults rights scheduling status steering topology)
+    SUITES delay policies result_faults rights scheduling side_jobs status steering topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}

@@ -76,6 +76,16 @@ TEST_SUITE("crash evidence") {
         }
     }
 
+    TEST_CASE("with a prefetch, a dead worker costs one crash for each slot") {
+        crash_evidence evidence(2);
+        CHECK(judge_counted(evidence, 0, 4).count == 1);
+        CHECK(judge_counted(evidence, 2, 1).count == lost_run_limit);
+        CHECK(judge_counted(evidence, 0, 4).count == 0);
+        CHECK(judge_uncounted(evidence, true).count == 0);
+        CHECK(judge_counted(evidence, 0, 5).must_be_noted); // it may have been reordered
+        CHECK(judge_counted(evidence, 2, 19).count == 2);
+    }
+
     TEST_CASE("a loss after the last chance is final") {
         crash_evidence evidence;
         CHECK_FALSE(judge_counted(evidence, 2, 0).must_be_noted);

@@ -1,7 +1,6 @@
 #include "delivered.hpp"
 
 #include <scheduler/finished_tasks.hpp>
-#include <scheduler/overtaken_tasks.hpp>
 #include <worker/task.hpp>
 
 #include <doctest/doctest.h>
@@ -70,30 +69,6 @@ TEST_SUITE("finished tasks") {
             tasks.add(task_of(std::to_string(number)), start);
         CHECK_FALSE(tasks.take(task_of("0"), start));
         CHECK(tasks.take(task_of("1"), start));
-    }
-}
-
-TEST_SUITE("overtaken tasks") {
-    TEST_CASE("each is known once, with its lost runs") {
-        overtaken_tasks tasks;
-        tasks.add(task_of("a"), 2);
-        CHECK(tasks.take(task_of("b"), 0) == 0);
-        CHECK(tasks.take(task_of("a"), 0) == 2);
-        CHECK(tasks.take(task_of("a"), 0) == 0);
-    }
-
-    TEST_CASE("a copy that tells its lost runs may have lost more since") {
-        overtaken_tasks tasks;
-        tasks.add(task_of("a"), 1);
-        CHECK(tasks.take(task_of("a"), 1) == 0);
-    }
-
-    TEST_CASE("they are bounded") {
-        overtaken_tasks tasks;
-        for (std::size_t number = 0; number <= overtaken_tasks::count_max; ++number)
-            tasks.add(task_of(std::to_string(number)), 1);
-        CHECK(tasks.take(task_of("0"), 0) == 0);
-        CHECK(tasks.take(task_of("1"), 0) == 1);
     }
 }
 

@@ -86,17 +86,14 @@ TEST_CASE("a queue is judged by what lasts") {
     }
 }
 
-TEST_CASE("a count that cannot be refreshed is unknown, and the queue is not blamed") {
+TEST_CASE("a count that cannot be refreshed is unknown") {
     queue_health queue(10s);
     const queue_health::clock::time_point begin{1h};
     queue.on_counts({7, 0}, {true}, begin); // no consumer, as a busy leader may say once
     queue.on_asked(begin + 2s);
     CHECK(queue.ready(begin + 4s) == 7);
     CHECK_FALSE(queue.ready(begin + 5s));
-    CHECK(queue.problem(begin + 5s, probe_obstacle::alarm).empty());
-    CHECK(queue.problem(begin + 5s, probe_obstacle::pending_confirm)
-              .starts_with("cannot be checked"));
-    CHECK(queue.problem(begin + 5s, probe_obstacle::none) == "does not answer");
+    CHECK(queue.problem(begin + 5s) == "does not answer");
     queue.on_counts({3, 1}, {true}, begin + 9s);
     CHECK(queue.ready(begin + 9s) == 3);
 }

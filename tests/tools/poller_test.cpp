@@ -160,7 +160,7 @@ TEST_SUITE("poller") {
 
     TEST_CASE("probes a queue that claims to be empty, unless it has consumers") {
         fixture at({.weights = {1, 1}});
-        at.answer_polls({0, 0}).after(5s);
+        at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{.consumers = 1}, at.now);
         at.tasks.on_polled(1, queue_counts{}, at.now);
         CHECK(at.read().one<action::fetch>().queue == 1);
@@ -172,7 +172,7 @@ TEST_SUITE("poller") {
         options.weights = {1, 1};
         options.batch_wait = 2s;
         fixture at(options);
-        at.answer_polls({0, 0}).after(5s);
+        at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{}, at.now);
         at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
         const auto probe = at.read().one<action::fetch>();
@@ -186,7 +186,7 @@ TEST_SUITE("poller") {
         auto options = with_slots(2);
         options.weights = {1, 1};
         fixture at(options);
-        at.answer_polls({0, 0}).after(5s);
+        at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{}, at.now);
         at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
         const auto probe = at.read().one<action::fetch>();

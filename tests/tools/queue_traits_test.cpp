@@ -28,10 +28,11 @@ TEST_CASE("a refused declaration tells one property of the queue") {
           queue_difference{"x-dead-letter-exchange", ""});
 }
 
-TEST_CASE("a refusal that is cut short, or has another reason, tells nothing") {
-    CHECK_FALSE(difference_in("x-expires", "received none but current is the value '5..."));
-    CHECK_FALSE(difference_in("x-expires", "received none but current is '"));
-    CHECK_FALSE(difference_in("x-expires", "received no..."));
+TEST_CASE("a refusal that is cut short tells only which property differs") {
+    const queue_difference cut{.name = "x-expires", .is_cut = true};
+    CHECK(difference_in("x-expires", "received none but current is the value '5...") == cut);
+    CHECK(difference_in("x-expires", "received none but current is '") == cut);
+    CHECK(difference_in("x-expires", "received no...") == cut);
     CHECK_FALSE(parse_difference("ACCESS_REFUSED - configure access to queue 'q' refused"));
 }
 

@@ -36,7 +36,8 @@ asio::awaitable<std::optional<advice>> open_for_reading(session& run, browse::qu
         co_return advice{fmt::format("'{}' is a stream", queue),
                          "tasks need a quorum or a classic queue", exit_code::configuration};
     const planned_queue usual = plan_work_queue(queue, queue_type::quorum, queue + ".failed");
-    const scheduling::queue_traits traits = co_await inspect_queue(pass.connection(), usual, true);
+    const queue_inspection found = co_await inspect_queue(pass.copies(), usual);
+    const queue_traits& traits = found.traits;
     if (traits.is_auto_delete && !pass.has_company())
         co_return advice{fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
                          "start a consumer first, and keep it running", exit_code::configuration};

@@ -18,6 +18,8 @@ namespace taskwire::tools {
 
 namespace {
 
+constexpr std::string_view channel_limit_text = "number of channels opened";
+
 bool contains(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
 }
@@ -97,9 +99,11 @@ advice on_queue_limit(std::string_view words, const advice_context& context) {
 }
 
 /// `words` are like "number of channels opened for user 'app' has reached the maximum allowed user
-/// limit of (2)", or "opened on node 'rabbit@mq1'".
+/// limit of (2)", or "opened on node 'rabbit@mq1'". From RabbitMQ 4.3.2 on, the number has no
+/// parentheses.
 advice on_channel_limit(std::string_view words) {
-    const std::uint64_t limit = number_after(words, "limit of (").value_or(0);
+    const std::uint64_t limit =
+        number_after(words, contains(words, "limit of (") ? "limit of (" : "limit of ").value_or(0);
     const std::string user = name_between(words, "for user '", "' has reached");
     if (user.empty())
         return {fmt::format("node '{}' allows no more than {} channels",
@@ -194,7 +198,7 @@ advice on_not_allowed(std::string_view text, const advice_context& context) {
             fmt::format("the default vhost is written %2f; create one: rabbitmqctl add_vhost {}",
                         shell_operands({context.vhost})),
             exit_code::no_permission};
-    if (contains(text, "number of channels") && contains(text, "limit of ("))
+    if (contains(text, channel_limit_text) && contains(text, "limit of "))
         return on_channel_limit(without_code_name(text));
     if (contains(text, "limit"))
         return {std::string(without_code_name(text)), "close connections, or raise the limit",
@@ -395,6 +399,12 @@ advice advise(const close_reason& why, const advice_context& context) {
 
 std::optional<std::uint64_t> refused_size(std::string_view text) {
     return contains(text, "larger than") ? number_after(text, "message size ") : std::nullopt;
+}
+
+bool is_channel_limit(const error& fault) {
+    const close_reason* reason = fault.reason();
+    return reason != nullptr && reason->code == reply_code::not_allowed &&
+           contains(reason->text, channel_limit_text);
 }
 
 bool is_message_refused(const publish_outcome& outcome) {

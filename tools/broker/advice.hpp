@@ -41,6 +41,9 @@ advice advise(const close_reason& why, const advice_context& context);
 /// The size of a message that the broker refused as too large; nothing if `text` tells of none.
 std::optional<std::uint64_t> refused_size(std::string_view text);
 
+/// True if the broker refused a channel because the user, the node or the connection has too many.
+bool is_channel_limit(const error& fault);
+
 /// True if the message itself was refused, so that another try would end the same way.
 bool is_message_refused(const publish_outcome& outcome);
 

@@ -1,8 +1,12 @@
 #include <broker/carrier.hpp>
 
+#include <broker/advice.hpp>
+#include <io/escalate.hpp>
+
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
 
+#include <exception>
 #include <utility>
 
 namespace taskwire::tools {
@@ -16,7 +20,7 @@ spec::basic::publish to_queue(std::string_view name) {
 } // namespace
 
 carrier::carrier(const strand& executor, const connect_options& to)
-    : strand_(executor), to_(to), changed_(executor) {
+    : strand_(executor), to_(to), idle_timer_(executor), changed_(executor) {
     to_.protocol.connection_name += " (copies)";
     to_.protocol.request_timeout = answer_time_max;
     to_.protocol.close_timeout = close_time_max;
@@ -48,55 +52,64 @@ asio::awaitable<carrier::turn> carrier::take_turn_to_publish() {
 void carrier::end_turn(bool was_alone) {
     --(was_alone ? asking_count_ : publishing_count_);
     is_alone_ = false;
+    used_at_ = std::chrono::steady_clock::now();
     changed_.now();
 }
 
-/// Each connection has its own flag, because the end of a blocked connection is no "unblocked".
-connect_options carrier::next_connect_options() {
-    is_blocked_ = std::make_shared<bool>(false);
-    connect_options result = to_;
-    result.on_blocked = [is_blocked = is_blocked_,
-                         report = to_.on_blocked](bool blocked, std::string_view reason) {
-        *is_blocked = blocked;
-        if (report)
-            report(blocked, reason);
-    };
-    return result;
-}
-
-/// It may be lost while nobody uses it, and a task that goes back has only one attempt.
-void carrier::watch_connection() {
-    is_lost_ = std::make_shared<bool>(false);
-    connection_.wait_closed([is_lost = is_lost_](const close_reason&) { *is_lost = true; });
-}
-
-asio::awaitable<void> carrier::open_if_closed() {
-    if (is_open())
-        co_return;
-    publisher_ = {};
-    ++generation_;
-    if (connection_) {
-        std::error_code lost; // since the last turn
-        publisher_ = co_await publisher::open(connection_, {},
-                                              asio::redirect_error(asio::use_awaitable, lost));
-        if (publisher_)
-            co_return;
+asio::awaitable<void> carrier::connect_if_closed() {
+    while (is_connecting_)
+        co_await changed_.wait();
+    if (!is_connected() && !has_ended_) {
+        const auto state = std::make_shared<connection_state>();
+        connect_options to = to_;
+        to.on_blocked = [state, report = to_.on_blocked](bool blocked, std::string_view reason) {
+            state->is_blocked = blocked;
+            if (report)
+                report(blocked, reason);
+        };
+        std::exception_ptr fault;
+        is_connecting_ = true;
+        try {
+            connection_ = co_await connection::connect(strand_, to);
+        } catch (...) {
+            fault = std::current_exception();
+        }
+        is_connecting_ = false;
+        changed_.now();
+        escalate(fault);
+        state_ = state;
+        // It may be lost while nobody uses it, and a task that goes back has only one attempt.
+        connection_.wait_closed([state](const close_reason&) { state->is_lost = true; });
     }
-    if (has_ended_)
+    if (has_ended_) { // perhaps meanwhile; a connection would keep the program from ending
+        close();
         throw error(failure{make_error_code(errc::cancelled)});
-    lacks_channel_ = false;
-    try {
-        const connect_options to = next_connect_options();
-        connection_ = co_await connection::connect(strand_, to);
-        watch_connection();
-        if (has_ended_) // meanwhile; the connection would keep the program from ending
-            throw error(failure{make_error_code(errc::cancelled)});
-        publisher_ = co_await publisher::open(connection_);
-    } catch (const error& fault) {
-        connection_ = {};
-        lacks_channel_ = fault.code() == reply_code::not_allowed && fault.reason() != nullptr &&
-                         fault.reason()->text.find("number of channels") != std::string::npos;
-        throw;
+    }
+    used_at_ = std::chrono::steady_clock::now();
+    watch_use();
+}
+
+/// It tries once more if the connection has been lost since the last turn, or after making room.
+asio::awaitable<void> carrier::open_if_closed() {
+    for (bool is_first_try = true; !is_open(); is_first_try = false) {
+        const bool was_connected = is_connected();
+        publisher_ = {};
+        ++generation_;
+        lacks_channel_ = false;
+        co_await connect_if_closed();
+        publisher_state_ = state_;
+        try {
+            publisher_ = co_await publisher::open(connection_);
+            co_return;
+        } catch (const error& fault) {
+            if (publisher_state_ == state_ && connection_)
+                release_connection().close(asio::detached);
+            lacks_channel_ = is_channel_limit(fault);
+            if (!is_first_try || (!was_connected && !lacks_channel_))
+                throw;
+        }
+        if (lacks_channel_ && make_room_)
+            co_await make_room_();
     }
 }
 
@@ -143,14 +156,15 @@ asio::awaitable<got> carrier::get(std::string_view queue,
     co_await open_if_closed();
     try {
         const spec::basic::get question{.queue = queue};
-        got oldest = co_await publisher_.request(question);
+        const publisher on = publisher_; // close() may come meanwhile
+        got oldest = co_await on.request(question);
         if (!oldest.empty) {
             if (takes(oldest.message))
-                co_await publisher_.ack(oldest.message);
+                co_await on.ack(oldest.message);
             else
-                co_await publisher_.nack(oldest.message, true);
+                co_await on.nack(oldest.message, true);
             const spec::basic::qos later{.prefetch_count = 1}; // its answer comes after that
-            co_await publisher_.request(later);
+            co_await on.request(later);
         }
         co_return oldest;
     } catch (...) {
@@ -166,27 +180,35 @@ asio::awaitable<broker_version> carrier::version() {
 }
 
 asio::awaitable<channel> carrier::open_channel() {
-    const turn alone = co_await take_turn(true);
-    co_await open_if_closed();
+    co_await connect_if_closed();
     channel opened = co_await connection_.open_channel();
     co_return opened;
 }
 
-asio::awaitable<consumer> carrier::open_consumer(std::string queue, consumer_options options) {
-    const turn alone = co_await take_turn(true);
-    co_await open_if_closed();
-    try {
-        consumer opened = co_await consumer::open(connection_, queue, options);
-        co_return opened;
-    } catch (...) {
-        publisher_ = {}; // a limit on channels closes the whole connection
-        throw;
-    }
+void carrier::close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed) {
+    idle_time_ = time;
+    is_needed_ = std::move(is_needed);
+}
+
+void carrier::watch_use() {
+    if (!is_needed_ || !is_connected())
+        return;
+    const auto now = std::chrono::steady_clock::now();
+    if (publishing_count_ + asking_count_ > 0 || user_token_.use_count() > 1 || is_needed_())
+        used_at_ = now;
+    if (now >= used_at_ + idle_time_)
+        release_connection().close(asio::detached);
+    else
+        idle_timer_.ring_by(used_at_ + idle_time_, [this] { watch_use(); });
+}
+
+connection carrier::release_connection() {
+    publisher_ = {};
+    return std::exchange(connection_, {});
 }
 
 asio::awaitable<void> carrier::rest() {
-    publisher_ = {};
-    if (const connection idle = std::exchange(connection_, {})) {
+    if (const connection idle = release_connection()) {
         std::error_code ended; // an error means that it is closed already
         co_await idle.close(asio::redirect_error(asio::use_awaitable, ended));
     }
@@ -194,8 +216,8 @@ asio::awaitable<void> carrier::rest() {
 
 void carrier::close() {
     has_ended_ = true;
-    publisher_ = {};
-    if (const connection idle = std::exchange(connection_, {}))
+    idle_timer_.stop();
+    if (const connection idle = release_connection())
         idle.close(asio::detached);
 }
 

@@ -1,11 +1,11 @@
 #pragma once
 
 #include <broker/broker_version.hpp>
+#include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
 #include <task_format/message_copy.hpp>
 
 #include <taskwire/connection.hpp>
-#include <taskwire/consumer.hpp>
 #include <taskwire/publisher.hpp>
 
 #include <chrono>
@@ -70,18 +70,24 @@ class carrier {
     /// Returns when the broker knows.
     asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);
     asio::awaitable<broker_version> version();
-    /// A further channel on this connection. It ends with the connection, also by rest().
+    /// A further channel, which waits for no copy and holds up none. It ends with the connection,
+    /// also by rest(). The caller keeps a copy of user_token() for as long as it needs the channel.
     asio::awaitable<channel> open_channel();
-    /// The same for a consumer.
-    asio::awaitable<consumer> open_consumer(std::string queue, consumer_options options);
+    const std::shared_ptr<const void>& user_token() const { return user_token_; }
 
+    /// From now on the connection closes after `time` without use, unless it `is_needed`.
+    void close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed);
+    /// `make_room` closes channels that the tool can do without. The carrier then tries again.
+    void on_channel_limit(std::function<asio::awaitable<void>()> make_room) {
+        make_room_ = std::move(make_room);
+    }
     /// Deletes a queue that the tool can do without, and returns true, if there is one.
     using queue_reclaimer = std::function<asio::awaitable<bool>()>;
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
     const queue_reclaimer& reclaimer() const { return reclaim_; }
 
-    /// True if the broker has stopped reading from the latest connection: a memory or disk alarm.
-    bool is_blocked() const { return is_blocked_ && *is_blocked_; }
+    /// True if the broker has stopped reading from the connection: a memory or disk alarm.
+    bool is_blocked() const { return is_connected() && state_->is_blocked; }
     /// True while a copy awaits its confirm. Requests wait behind it.
     bool awaits_confirm() const { return publishing_count_ > 0; }
     /// True if the user may open no further channel.
@@ -109,26 +115,43 @@ class carrier {
         bool is_alone_;
     };
 
+    /// Of one connection, whose handlers may outlive the carrier's interest in it.
+    struct connection_state {
+        bool is_lost = false;
+        bool is_blocked = false;
+    };
+
     asio::awaitable<turn> take_turn(bool alone);
     asio::awaitable<turn> take_turn_to_publish();
     void end_turn(bool was_alone);
-    bool is_open() const { return publisher_ && !*is_lost_; }
-    connect_options next_connect_options();
-    void watch_connection();
+    bool is_connected() const { return connection_ && !state_->is_lost; }
+    bool is_open() const { return publisher_ && !publisher_state_->is_lost; }
+    asio::awaitable<void> connect_if_closed();
+    connection release_connection();
+    void watch_use();
     asio::awaitable<void> open_if_closed();
 
     strand strand_;
     connect_options to_;
     connection connection_;
-    std::shared_ptr<bool> is_lost_;    // that connection
-    std::shared_ptr<bool> is_blocked_; // the same
-    publisher publisher_;              // null while there is no channel
+    std::shared_ptr<connection_state> state_;
+    publisher publisher_;                               // null while there is no channel
+    std::shared_ptr<connection_state> publisher_state_; // of that channel's connection
     queue_reclaimer reclaim_;
+    std::function<asio::awaitable<void>()> make_room_;
+
+    std::shared_ptr<const void> user_token_ = std::make_shared<bool>();
+    std::function<bool()> is_needed_; // null if the connection stays open
+    std::chrono::milliseconds idle_time_{0};
+    std::chrono::steady_clock::time_point used_at_ = {};
+    alarm_clock idle_timer_;
+
     wake_up changed_;
     std::uint64_t generation_ = 0; // of the channel
     std::size_t publishing_count_ = 0;
     std::size_t asking_count_ = 0; // those that want the channel alone
     bool is_alone_ = false;        // one of them has it
+    bool is_connecting_ = false;
     bool lacks_channel_ = false;
     bool has_ended_ = false;
 };

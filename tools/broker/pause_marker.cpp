@@ -5,13 +5,13 @@
 
 namespace taskwire::tools {
 
-asio::awaitable<bool> read_pause(carrier& by, std::string queue) {
+asio::awaitable<bool> read_pause(side_channel on, std::string queue) {
     const std::string marker = pause_marker_of(queue);
     if (marker.size() > short_string_size_max)
         co_return false;
     try {
         const spec::exchange::declare question{.exchange = marker, .passive = true};
-        co_await by.request(question);
+        co_await on.request(question);
     } catch (const error& fault) {
         if (fault.code() != reply_code::not_found)
             throw;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <broker/carrier.hpp>
+#include <broker/side_channel.hpp>
 
 #include <string>
 
@@ -9,7 +10,7 @@
 namespace taskwire::tools {
 
 /// The broker logs a "no" as an error.
-asio::awaitable<bool> read_pause(carrier& by, std::string queue);
+asio::awaitable<bool> read_pause(side_channel on, std::string queue);
 
 asio::awaitable<void> write_pause(carrier& by, std::string queue, bool is_paused);
 

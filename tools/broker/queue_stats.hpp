@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_counts.hpp>
 
 #include <taskwire/spec.gen.hpp>
 

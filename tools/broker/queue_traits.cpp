@@ -4,6 +4,9 @@
 
 #include <charconv>
 #include <cstdint>
+#include <map>
+#include <utility>
+#include <vector>
 
 namespace taskwire::tools {
 
@@ -12,48 +15,106 @@ namespace {
 /// RabbitMQ compares about twenty arguments.
 constexpr int declaration_count_max = 30;
 
-/// A declaration that approaches the existing queue.
-struct guess {
-    table arguments;
-    bool is_durable = true;
-    bool is_auto_delete = false;
+/// The values to try for a property if the refusal does not show it. An empty one is "absent".
+std::vector<std::optional<std::string>> likely_values(const std::string& name) {
+    if (name == "x-queue-type")
+        return {"classic", "quorum"};
+    if (name == "x-overflow")
+        return {std::nullopt, "reject-publish", "drop-head", "reject-publish-dlx"};
+    if (name == "durable" || name == "auto_delete" || name == "x-single-active-consumer")
+        return {"true", "false"};
+    return {std::nullopt};
+}
 
-    void correct(const queue_difference& difference) {
-        const std::string& name = difference.name;
+/// A declaration that approaches the existing queue.
+class declaration {
+  public:
+    explicit declaration(table arguments) : arguments_(std::move(arguments)) {}
+
+    spec::queue::declare request_for(std::string_view queue) const {
+        return {.queue = queue,
+                .durable = is_durable_,
+                .auto_delete = is_auto_delete_,
+                .arguments = arguments_.view()};
+    }
+
+    /// Returns false if no value is left to try.
+    bool correct(const queue_difference& difference) {
+        expires_ = expires_ || difference.name == "x-expires";
+        if (!difference.is_cut) {
+            set(difference.name, difference.value);
+            return true;
+        }
+        const auto values = likely_values(difference.name);
+        const std::size_t next = try_counts_[difference.name]++;
+        if (next < values.size())
+            set(difference.name, values[next]);
+        return next < values.size();
+    }
+
+    /// For a refusal without any text: tries a queue without arguments, of each type.
+    bool simplify() {
+        arguments_ = {};
+        return correct({.name = "x-queue-type", .is_cut = true});
+    }
+
+    queue_traits traits(bool is_complete) const {
+        const auto single = arguments_.find("x-single-active-consumer");
+        const auto type = arguments_.find("x-queue-type");
+        const auto length = arguments_.find("x-max-length");
+        return {.is_auto_delete = is_auto_delete_,
+                .expires = expires_,
+                .has_single_active_consumer = single && single->as_bool().value_or(false),
+                .is_quorum = type && type->as_string() == "quorum",
+                .length_max = length ? length->as_integer() : std::nullopt,
+                .is_complete = is_complete};
+    }
+
+  private:
+    void set(const std::string& name, const std::optional<std::string>& value) {
         if (name == "durable" || name == "auto_delete") {
-            (name == "durable" ? is_durable : is_auto_delete) = difference.value == "true";
+            (name == "durable" ? is_durable_ : is_auto_delete_) = value == "true";
             return;
         }
-        arguments.erase(name);
-        if (!difference.value)
+        // Then another program has declared the queue. Leaving out our other arguments saves
+        // refusals, among them the longest, which has the queue's name twice.
+        if (name == "x-dead-letter-exchange")
+            arguments_.erase("x-dead-letter-routing-key")
+                .erase("x-dead-letter-strategy")
+                .erase("x-overflow");
+        arguments_.erase(name);
+        if (!value)
             return;
-        const std::string& text = *difference.value;
+        const std::string& text = *value;
         std::int64_t number = 0;
         const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
         const bool is_name =
             name == "x-dead-letter-exchange" || name == "x-dead-letter-routing-key";
         if (!is_name && fault == std::errc{} && end == text.data() + text.size())
-            arguments.append(name, number);
+            arguments_.append(name, number);
         else if (!is_name && (text == "true" || text == "false"))
-            arguments.append(name, text == "true");
+            arguments_.append(name, text == "true");
         else
-            arguments.append(name, text);
+            arguments_.append(name, text);
     }
 
-    scheduling::queue_traits traits() const {
-        const auto single = arguments.find("x-single-active-consumer");
-        const auto type = arguments.find("x-queue-type");
-        return {.is_auto_delete = is_auto_delete,
-                .expires = arguments.find("x-expires").has_value(),
-                .has_single_active_consumer = single && single->as_bool().value_or(false),
-                .is_quorum = type && type->as_string() == "quorum"};
-    }
+    table arguments_;
+    bool is_durable_ = true;
+    bool is_auto_delete_ = false;
+    bool expires_ = false; // also if the value is unknown
+    std::map<std::string, std::size_t> try_counts_;
 };
 
-/// The broker compares these first. Source: RabbitMQ, rabbit_amqqueue.erl, assert_equivalence/5.
-/// Quorum queues, which are always durable, compare some other arguments before x-expires.
-bool precedes_expiry(std::string_view name) {
-    return name == "durable" || name == "auto_delete" || name.starts_with("x-dead-letter-");
+/// The broker compares only the arguments that the queue's type supports.
+/// Source: RabbitMQ, rabbit_stream_queue.erl, capabilities/0.
+bool rules_out_stream(const queue_difference& difference) {
+    return difference.name != "x-max-length-bytes" &&
+           (difference.name != "x-queue-type" ||
+            (!difference.is_cut && difference.value != "stream"));
+}
+
+asio::awaitable<side_channel> shared_channel_of(carrier& by) {
+    co_return side_channel(by);
 }
 
 } // namespace
@@ -62,49 +123,67 @@ std::optional<queue_difference> parse_difference(std::string_view refusal) {
     constexpr std::string_view before_name = "inequivalent arg '";
     constexpr std::string_view before_value = " but current is ";
     const std::size_t name_at = refusal.find(before_name);
-    const std::size_t value_at = refusal.rfind(before_value);
-    if (name_at == std::string_view::npos || value_at == std::string_view::npos)
+    if (name_at == std::string_view::npos)
         return std::nullopt;
-    const std::string_view name = refusal.substr(name_at + before_name.size());
-    queue_difference result{std::string(name.substr(0, name.find('\'')))};
-    std::string_view value = refusal.substr(value_at + before_value.size());
+    const std::string_view rest = refusal.substr(name_at + before_name.size());
+    const std::string name(rest.substr(0, rest.find('\'')));
+
+    const std::size_t value_at = refusal.rfind(before_value);
+    std::string_view value =
+        value_at == std::string_view::npos ? "" : refusal.substr(value_at + before_value.size());
     if (value == "none")
-        return result;
+        return queue_difference{name};
     if (value.starts_with("the value "))
         value = value.substr(0, value.rfind(" of type '"));
     const std::size_t quote_at = value.find('\'');
     if (quote_at == std::string_view::npos || !value.substr(quote_at + 1).ends_with('\''))
-        return std::nullopt;
-    result.value = value.substr(quote_at + 1, value.size() - quote_at - 2);
-    return result;
+        return queue_difference{.name = name, .is_cut = true};
+    return queue_difference{name,
+                            std::string(value.substr(quote_at + 1, value.size() - quote_at - 2))};
 }
 
-asio::awaitable<scheduling::queue_traits> inspect_queue(client on, planned_queue expected,
-                                                        bool needs_all) {
-    guess known{expected.arguments()};
-    for (int left = declaration_count_max; left > 0; --left) {
-        const channel temporary = co_await on.open_channel();
-        const spec::queue::declare request{.queue = expected.name(),
-                                           .durable = known.is_durable,
-                                           .auto_delete = known.is_auto_delete,
-                                           .arguments = known.arguments.view()};
-        std::optional<queue_difference> difference;
+asio::awaitable<queue_inspection>
+inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
+              bool needs_all) {
+    declaration next(expected.arguments());
+    queue_inspection result;
+    bool is_equal = false;
+    for (int left = needs_all ? declaration_count_max : 1; left > 0 && !is_equal; --left) {
         try {
-            co_await temporary.request(request);
-            co_await temporary.close();
+            const side_channel on = co_await open_channel();
+            const spec::queue::declare request = next.request_for(expected.name());
+            co_await on.request(request);
+            is_equal = true;
+            result.may_be_stream = false;
         } catch (const error& fault) {
-            if (is_away(fault) || !is_channel_error(fault))
+            const bool has_overflowed = fault.code() == reply_code::internal_error;
+            const bool is_at_limit = fault.code() == reply_code::not_allowed;
+            if (is_away(fault) || (!is_channel_error(fault) && !has_overflowed && !is_at_limit))
                 throw;
-            if (fault.reason() != nullptr)
-                difference = parse_difference(fault.reason()->text);
+            const auto difference =
+                fault.reason() != nullptr ? parse_difference(fault.reason()->text) : std::nullopt;
+            if (!difference && !has_overflowed) {
+                result.obstacle = fault.code() == reply_code::access_refused
+                                      ? "the user lacks the configure permission"
+                                      : fault.what();
+                break;
+            }
+            if (difference && difference->name == "x-queue-type" && difference->value == "stream")
+                break;
+            if (difference && rules_out_stream(*difference))
+                result.may_be_stream = false;
+            if (!(difference ? next.correct(*difference) : next.simplify())) {
+                result.obstacle = "its name is too long for the broker's answers";
+                break;
+            }
         }
-        if (!difference)
-            break;
-        known.correct(*difference);
-        if (!needs_all && (known.is_auto_delete || !precedes_expiry(difference->name)))
-            break;
     }
-    co_return known.traits();
+    result.traits = next.traits(is_equal);
+    co_return result;
+}
+
+asio::awaitable<queue_inspection> inspect_queue(carrier& by, planned_queue expected) {
+    return inspect_queue([&by] { return shared_channel_of(by); }, std::move(expected), true);
 }
 
 } // namespace taskwire::tools

@@ -1,10 +1,10 @@
 #pragma once
 
-#include <scheduler/options.hpp>
+#include <broker/side_channel.hpp>
 #include <task_format/queue_plan.hpp>
+#include <task_format/queue_traits.hpp>
 
-#include <taskwire/client.hpp>
-
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,22 +15,32 @@ namespace taskwire::tools {
 struct queue_difference {
     std::string name;                      // of an argument, or "durable" or "auto_delete"
     std::optional<std::string> value = {}; // the queue's; empty if it has no such argument
+    bool is_cut = false;                   // the text ends before the value
 
     friend bool operator==(const queue_difference&, const queue_difference&) = default;
 };
 
-/// Parses the broker's refusal. Returns nothing for any other text, or one that was cut short.
+/// Parses the broker's refusal. Returns nothing for any other text.
 /// Source: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
 std::optional<queue_difference> parse_difference(std::string_view refusal);
 
+struct queue_inspection {
+    queue_traits traits = {};
+    bool may_be_stream = true;
+    std::string obstacle = {}; // why the traits are incomplete; "" if it has only stopped early
+};
+
 /// Finds out the traits of an existing queue. AMQP cannot ask for them, but a declaration that
 /// differs from the queue is refused with the first difference. So this starts with `expected`, and
-/// corrects it until the broker agrees. The broker logs each refusal as an error.
+/// if it `needs_all`, corrects it until the broker agrees. The broker logs each refusal as an
+/// error.
 ///
-/// Traits that it cannot see, for example without the configure permission, are false. Unless
-/// `needs_all`, it stops once it knows whether the queue is deleted when unused.
+/// `open_channel` provides the channel for each declaration; see refusal_may_overflow.
 /// *Errors*: throws taskwire::error if the queue is unavailable or the connection is lost.
-asio::awaitable<scheduling::queue_traits> inspect_queue(client on, planned_queue expected,
-                                                        bool needs_all);
+asio::awaitable<queue_inspection>
+inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
+              bool needs_all);
+/// The same on a carrier's channel, for all traits.
+asio::awaitable<queue_inspection> inspect_queue(carrier& by, planned_queue expected);
 
 } // namespace taskwire::tools

@@ -199,15 +199,6 @@ asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<bindi
 
 namespace {
 
-/// The leader tells: basic.get goes through its log. Without one there is no answer, or the broker
-/// closes the connection with 541. What has come meanwhile goes back. That counts as a delivery
-/// until RabbitMQ 4.2, but hardly ever happens.
-asio::awaitable<std::uint32_t> count_by_leader(carrier& by, std::string queue) {
-    const std::function<bool(const delivery&)> none = [](const delivery&) { return false; };
-    const got first = co_await by.get(queue, none);
-    co_return first.empty ? 0 : first.message_count + 1;
-}
-
 queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
                      const connect_options& to) {
     if (fault.code() == reply_code::not_found && !is_away(fault))
@@ -240,33 +231,33 @@ asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue)
     co_await declare(by, plan_failed_queue(failed_queue, version));
 }
 
-asio::awaitable<void> require_leader(carrier& by, std::string queue) {
-    const queue_counts counts = co_await read_queue_counts(by, queue);
+asio::awaitable<void> require_leader(side_channel on, std::string queue) {
+    const queue_counts counts = co_await read_queue_counts(on, queue);
     try {
         if (may_lack_leader(counts))
-            co_await count_by_leader(by, queue);
+            co_await on.count_by_leader(queue);
     } catch (const error& fault) {
         if (fault.code() != reply_code::resource_locked) // from the leader; see explain()
             throw;
     }
 }
 
-asio::awaitable<queue_answer> survey(carrier& by, std::string queue) {
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue) {
     std::optional<error> fault;
     bool is_zero = false;
     try {
-        queue_counts counts = co_await read_queue_counts(by, queue);
+        queue_counts counts = co_await read_queue_counts(on, queue);
         counts.is_proven = true;
         is_zero = may_lack_leader(counts);
         if (is_zero)
-            counts.ready = co_await count_by_leader(by, queue);
+            counts.ready = co_await on.count_by_leader(queue);
         co_return counts;
     } catch (const error& thrown) {
         fault.emplace(thrown);
     }
     if (fault->code() == reply_code::access_refused && !is_zero)
         throw *fault;
-    co_return explain(*fault, queue, is_zero, by.broker());
+    co_return explain(*fault, queue, is_zero, on.broker());
 }
 
 } // namespace taskwire::tools

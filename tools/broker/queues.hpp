@@ -2,8 +2,9 @@
 
 #include <broker/broker_version.hpp>
 #include <broker/carrier.hpp>
+#include <broker/side_channel.hpp>
 #include <cli/shared_options.hpp>
-#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_counts.hpp>
 #include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>
@@ -85,12 +86,12 @@ using queue_answer = std::variant<queue_counts, no_such_queue, no_count>;
 
 /// Asks how many messages a queue has, and believes a zero only if the queue's leader gives it. Who
 /// deletes a queue or ends because it is empty has to ask here. A question may cost the connection
-/// on which it is asked, when the queue has no leader: so it is the carrier's.
+/// on which it is asked, when the queue has no leader.
 /// *Errors*: throws taskwire::error if the user may not even ask; all others are answers.
-asio::awaitable<queue_answer> survey(carrier& by, std::string queue);
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue);
 
 /// Throws unless the queue exists, may be read, and has a leader that answers.
-asio::awaitable<void> require_leader(carrier& by, std::string queue);
+asio::awaitable<void> require_leader(side_channel on, std::string queue);
 
 /// The same as with a client. At a queue limit it first tries carrier::reclaimer().
 asio::awaitable<std::string> declare(carrier& by, planned_queue what);

@@ -28,12 +28,9 @@ void queue_health::on_refused(bool is_its_fault) {
         *this = queue_health(stall_time_);
 }
 
-std::string queue_health::problem(clock::time_point now, probe_obstacle obstacle) const {
-    const bool is_silent = silent_since_ && now - *silent_since_ >= doubt_time;
-    if (is_silent && obstacle == probe_obstacle::none)
+std::string queue_health::problem(clock::time_point now) const {
+    if (silent_since_ && now - *silent_since_ >= doubt_time)
         return "does not answer";
-    if (is_silent && obstacle == probe_obstacle::pending_confirm)
-        return "cannot be checked: the broker has not confirmed the copy of a task";
     if (is_stale(now))
         return {};
     if (dropped_since_ && now - *dropped_since_ >= doubt_time)

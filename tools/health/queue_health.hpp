@@ -1,6 +1,6 @@
 #pragma once
 
-#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_counts.hpp>
 
 #include <chrono>
 #include <cstdint>
@@ -14,14 +14,6 @@ struct queue_use {
     bool is_consuming = false; // as far as the worker knows
     bool awaits_task = false;  // with a free slot
     std::uint64_t delivery_count = 0;
-};
-
-/// What keeps the worker's questions from reaching any queue. They share a connection with the
-/// copies of tasks.
-enum class probe_obstacle {
-    none,
-    alarm,           // the broker has blocked that connection; deliveries go on
-    pending_confirm, // of a copy
 };
 
 /// The verdict, by a queue's counts, whether the worker really gets its tasks. It has no I/O and no
@@ -45,7 +37,7 @@ class queue_health {
     void on_refused(bool is_its_fault);
 
     /// To follow the queue's name; "" if all is well.
-    std::string problem(clock::time_point now, probe_obstacle obstacle = {}) const;
+    std::string problem(clock::time_point now) const;
     /// The number of ready tasks; nothing if the last count has failed or is stale.
     std::optional<std::uint32_t> ready(clock::time_point now) const {
         return is_stale(now) ? std::nullopt : ready_;

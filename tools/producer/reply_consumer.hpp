@@ -2,7 +2,7 @@
 
 #include <broker/connection_watch.hpp>
 #include <producer/options.hpp>
-#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_counts.hpp>
 #include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <scheduler/options.hpp>
+#include <task_format/queue_traits.hpp>
 
 #include <cstddef>
 
@@ -30,7 +31,7 @@ inline queue_access choose_access(const scheduler_options& options, const queue_
         (traits.has_single_active_consumer ? options.slot_count * options.batch_size
                                            : options.prefetch) /
         options.consumer_count;
-    const bool needs_consumer = traits.is_auto_delete || traits.expires;
+    const bool needs_consumer = traits.is_auto_delete || traits.expires || !traits.is_complete;
     if (traits.has_single_active_consumer) { // a fetch would bypass the active one
         // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a
         // batch can be running tasks while it has credit.

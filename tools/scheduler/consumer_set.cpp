@@ -80,8 +80,7 @@ void consumer_set::cancel(std::size_t consumer, const capacity& room) {
 
 bool consumer_set::is_usable(std::size_t consumer) const {
     const queue_state& of = queues_[consumers_[consumer].queue];
-    const bool is_lent =
-        is_lending_ && consumer == 0 && (!of.access.keeps_consumer || of.access.consumer_count > 1);
+    const bool is_lent = is_lending_ && (consumer != of.first || !of.access.keeps_consumer);
     return consumer - of.first < of.access.consumer_count && !is_lent;
 }
 
@@ -119,6 +118,10 @@ bool consumer_set::may_hand_over() const {
     return std::ranges::any_of(consumers_, [this](const consumer_state& each) {
         return queues_[each.queue].access.is_single_active && each.is_listening() && each.is_full();
     });
+}
+
+bool consumer_set::is_cancelling() const {
+    return std::ranges::count(consumers_, consumer_phase::cancelling, &consumer_state::phase) > 0;
 }
 
 bool consumer_set::are_all_idle() const {

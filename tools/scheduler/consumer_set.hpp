@@ -23,7 +23,7 @@ class consumer_set {
     void set_access(std::size_t queue, const queue_access& access) {
         queues_[queue].access = access;
     }
-    /// Cancels the first consumer until further notice, to free its channel.
+    /// Frees channels: until further notice, only a consumer that its queue needs is kept.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
 
     /// Returns how many more tasks the consumer can receive; nothing if it has received too many.
@@ -49,6 +49,7 @@ class consumer_set {
     /// True if a single active consumer is full, and the next plan() could cancel it.
     bool may_hand_over() const;
     bool is_full(std::size_t consumer) const { return consumers_[consumer].is_full(); }
+    bool is_cancelling() const;
     bool are_all_idle() const;
     std::size_t size() const { return consumers_.size(); }
 

@@ -20,11 +20,9 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
     added.claim = by;
     ++queues_[from.queue].delayed_count; // its first state
     poller_.on_delivery(from, now);
-    expected_.on_delivery(added.facts.id, added.facts.identity.attempt);
-
     const std::optional<std::size_t> credit =
         from.consumer ? consumers_.on_delivery(*from.consumer) : unlimited;
-    unproven_.on_delivery(from, credit.value_or(0));
+    history_.on_delivery(from, credit.value_or(0));
     const delay_left& left = added.facts.delay;
     if (!credit) { // the broker has ignored the prefetch
         added.claim.reset();
@@ -33,8 +31,7 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
     } else if (left.time.count() > 0) {
         ++delayed_count_;
         if (left.may_be_over()) // then it may have started elsewhere
-            added.crashes.count =
-                evidence_.judge(added.facts.marks, options_.retries.lost_run_count_max).count;
+            added.crashes.count = history_.count_crashes(added.facts.marks);
         delay(added, {.due_at = now + left.time});
     } else {
         admit(added);
@@ -70,11 +67,7 @@ void scheduler::admit(task& which) {
         leases_.remove(facts.lease, now_);
     if (settle_if_known(which))
         return;
-    const std::uint64_t known =
-        facts.is_again ? overtaken_.take(facts.identity, facts.marks.noted) : 0;
-    const lost_run_count judged = evidence_.judge(facts.marks, options_.retries.lost_run_count_max);
-    which.crashes = known > 0 ? crash_count{.count = known, .is_local = true}
-                              : crash_count{judged.count, judged.must_be_noted};
+    which.crashes = history_.count_crashes(facts);
     const std::uint64_t crashes = which.crashes.count;
     if (options_.isolates_suspects && crashes > 0 && options_.retries.is_worn_out(crashes + 1))
         suspects_.insert(which.number);
@@ -85,7 +78,7 @@ void scheduler::admit(task& which) {
 /// Returns true if the task need not run, because it is done or runs here already.
 bool scheduler::settle_if_known(task& which) {
     const task_facts& facts = which.facts;
-    if (!which.claim || (!facts.is_again && facts.lease.empty() && finished_.is_empty()))
+    if (!which.claim || (!facts.is_again && facts.lease.empty() && history_.finished().is_empty()))
         return false;
     std::vector<task*> candidates;
     std::vector<running_task> descriptions;
@@ -99,8 +92,8 @@ bool scheduler::settle_if_known(task& which) {
             is_leased ? std::optional<std::string_view>(leases_.held_in(each.lease)) : std::nullopt,
             is_leased && leases_.has_original(each.lease)));
     }
-    const recognition known =
-        recognize(facts.identity, facts.is_again, facts.lease, descriptions, finished_, now_);
+    const recognition known = recognize(facts.identity, facts.is_again, facts.lease, descriptions,
+                                        history_.finished(), now_);
     if (known.what == known_as::nothing)
         return false;
     const claim by = *which.claim;

@@ -46,7 +46,7 @@ bool scheduler::may_start(const task& first, bool has_planned) {
     const queue_state& of = queues_[queue];
     if (is_surplus(first) || of.failures.run_limit(slots_.busy_count(queue), now_) == 0)
         return false;
-    if (!first.is_counted && !actions_.is_due(of.check_over_at, now_))
+    if (!first.is_counted && of.awaits_pause_check)
         return false;
     const bool may_grow = may_share_run(first) && !drain_.is_on &&
                           of.waiting.size() < std::min(batch_size(queue), task_limit());
@@ -65,7 +65,7 @@ void scheduler::start(task& first) {
                                  .task_id = first.facts.identity.id,
                                  .count = first.crashes.count,
                                  .queue = queue});
-        overtaken_.add(first.facts.identity, first.crashes.count);
+        history_.record_crashes(first.facts.identity, first.crashes.count);
         return hand_back(first, std::chrono::milliseconds{0});
     }
     std::vector<delivery_number> batch = batch_behind(first);

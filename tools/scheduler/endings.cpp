@@ -106,8 +106,6 @@ void scheduler::on_copied(task& which, const state::completing& attempt) {
         event.kind = event_kind::retried;
         event.count = which.facts.identity.attempt + 1;
         event.time = attempt.end.retry_in;
-        if (options_.awaits_retries)
-            expected_.add(which.facts.id, event.count, now_ + event.time);
     }
     emit(which, std::move(event));
 }
@@ -168,10 +166,8 @@ void scheduler::on_postponed(task& which, bool is_confirmed) {
 
 void scheduler::on_returned(task& which, bool is_confirmed) {
     which.crashes.is_local = which.crashes.is_local && !is_confirmed; // the copy has the count
-    if (const auto by = std::exchange(which.claim, std::nullopt)) {
-        ++unproven_return_count_;
+    if (const auto by = std::exchange(which.claim, std::nullopt))
         settle(*by, !is_confirmed, return_ack{});
-    }
     end_lease(which, is_confirmed ? leases::aim::end : leases::aim::leave);
     remove(which);
 }
@@ -207,7 +203,7 @@ task_outcome scheduler::finish_unclaimed(task& which, task_outcome outcome) {
     const task_name name = which.name();
     if (which.lease != 0) {
         if (has_result && leases_.has_original(which.lease) && name.identity.is_certain())
-            finished_.add(name.identity, now_);
+            history_.finished().add(name.identity, now_);
         has_result ? end_lease(which, leases::aim::end, name)
                    : end_lease(which, leases::aim::leave);
         remove(which);
@@ -232,22 +228,16 @@ void scheduler::settle(const claim& by, bool requeues, std::optional<awaited_ack
     if (by.from.consumer)
         consumers_.on_settling(*by.from.consumer);
     poller_.on_settling(by.from, now_);
-    settlements_.push_back(
-        {.delivery = by.delivery,
-         .requeues = requeues,
-         .reports_sent = awaited && !std::holds_alternative<return_ack>(*awaited),
-         .reports_received = awaited && !std::holds_alternative<finished_ack>(*awaited)});
-    if (awaited)
-        awaited_acks_.emplace(by.delivery, *std::move(awaited));
+    acks_.settle(by.delivery, requeues, std::move(awaited));
     if (!tasks_.contains(by.delivery)) // a redelivery that has taken the place of a lost one
-        forgotten_.push_back({by.delivery});
+        acks_.forget(by.delivery);
 }
 
 /// The task is done, but will be delivered again. Returns true if the worker will recognize it.
 bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
     const bool is_known = which.identity.is_certain() && !drain_.is_on;
     if (is_known)
-        finished_.add(which.identity, now_, may_be_settled);
+        history_.finished().add(which.identity, now_, may_be_settled);
     emit(which, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
     return is_known;
 }
@@ -255,31 +245,28 @@ bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
 void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_settled,
                             time_point now) {
     now_ = now;
-    const auto found = awaited_acks_.find(delivery);
-    if (found == awaited_acks_.end()) // on_ack_received came first
+    std::optional<awaited_ack> awaited = acks_.on_sent(delivery);
+    if (!awaited)
         return;
-    if (const auto* replaced = std::get_if<lease_ack>(&found->second)) {
+    if (const auto* replaced = std::get_if<lease_ack>(&*awaited)) {
         on_original_acknowledged(replaced->lease, is_sent);
         return update();
     }
-    finished_ack ack = std::get<finished_ack>(std::move(found->second));
-    awaited_acks_.erase(found);
+    auto& ack = std::get<finished_ack>(*awaited);
     if (is_sent)
-        return unproven_.add(ack.from, std::move(ack.task.identity), now);
+        return history_.on_ack_sent(ack.from, std::move(ack.task.identity), now);
     if (remember_finished(ack.task, may_be_settled))
         return;
     emit(ack.task, {.kind = event_kind::ack_lost});
     if (ack.lost_runs > 0) // nothing else shows that a channel without a consumer has closed
-        overtaken_.add(ack.task.identity, ack.lost_runs);
+        history_.record_crashes(ack.task.identity, ack.lost_runs);
 }
 
 void scheduler::on_ack_received(delivery_number delivery, bool is_certain, time_point now) {
     now_ = now;
-    const awaited_ack ack = std::move(awaited_acks_.extract(delivery).mapped());
+    const awaited_ack ack = acks_.on_received(delivery);
     if (const auto* replaced = std::get_if<lease_ack>(&ack))
         on_original_settled(replaced->lease, is_certain);
-    else
-        --unproven_return_count_;
     update();
 }
 

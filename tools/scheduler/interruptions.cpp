@@ -15,7 +15,7 @@ void scheduler::void_claim(task& which) {
         consumers_.on_claim_lost(*by->from.consumer);
     end_lease(which, leases::aim::end); // it does not hold the task yet; the broker does
     if (by->delivery != which.number)
-        forgotten_.push_back({by->delivery});
+        acks_.forget(by->delivery);
 }
 
 /// The broker delivers these tasks again. Those that have not started are dropped.
@@ -46,8 +46,7 @@ void scheduler::on_claim_lost(task& which) {
 
 std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, time_point now) {
     now_ = now;
-    evidence_.on_connection_lost();
-    unproven_.move_to(finished_, from, now);
+    history_.on_channel_lost(from, now);
     std::string running_id;
     void_claims([&from](const origin& each) { return each == from; },
                 [&](task& each) {
@@ -56,7 +55,7 @@ std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, t
                     if (each.is<state::running>())
                         running_id = each.facts.id;
                     if (each.is<state::running>() || each.is<state::completing>())
-                        overtaken_.add(each.facts.identity, each.crashes.count + 1);
+                        history_.record_crashes(each.facts.identity, each.crashes.count + 1);
                     abandon(each, task_outcome::redelivered);
                 });
     update();
@@ -74,8 +73,7 @@ void scheduler::on_queue_deleted(std::size_t queue, time_point now) {
 void scheduler::on_disconnected(time_point now) {
     now_ = now;
     is_connected_ = false;
-    evidence_.on_connection_lost();
-    unproven_.move_all_to(finished_, now);
+    history_.on_disconnected(now);
     void_claims([](const origin&) { return true; }, [this](task& each) { on_claim_lost(each); });
     update();
 }

@@ -17,8 +17,9 @@ struct poll_intervals {
     std::chrono::milliseconds idle{250};
     /// Without room it still polls, to notice a queue that was deleted.
     std::chrono::milliseconds busy{2'000};
-    /// For a queue that claims to be empty. A probe also keeps the queue from expiring.
-    std::chrono::milliseconds probe{5'000};
+    /// For a queue that claims to be empty. A probe also keeps the queue from expiring. It needs
+    /// the control connection, which should be closed for most of the time.
+    std::chrono::milliseconds probe{30'000};
 };
 
 /// What to do when a run is about to outlast the broker's consumer timeout.
@@ -54,22 +55,11 @@ struct scheduler_options {
 
     bool kills_on_loss = false;     // --on-lost kill
     bool has_drain_timeout = false; // it bounds the outbox after a stop, too
-    bool awaits_retries = false;    // the worker exits when no task is left anywhere
 
     std::size_t queue_count() const { return weights.size(); }
     /// True if it takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
     bool has_several_queues() const { return queue_count() > 1; }
-};
-
-/// The properties of a queue that restrict how a worker may read it.
-struct queue_traits {
-    bool is_auto_delete = false; // it is deleted when its last consumer is cancelled
-    bool expires = false;        // it is deleted after some time without a consumer
-    bool has_single_active_consumer = false;
-    bool is_quorum = false;
-
-    friend bool operator==(const queue_traits&, const queue_traits&) = default;
 };
 
 } // namespace taskwire::tools::scheduling

@@ -10,6 +10,11 @@ namespace {
 /// After a bulk fetch that brought nothing: the queue may have a single active consumer.
 constexpr std::chrono::minutes bulk_pause{1};
 
+/// A multiple of the interval, so that the probes of all queues coincide.
+time_point next_probe_at(time_point now, std::chrono::milliseconds interval) {
+    return time_point(interval * ((now.time_since_epoch() + interval * 3 / 2) / interval));
+}
+
 } // namespace
 
 poller::poller(const scheduler_options& options, const consumer_set& consumers,
@@ -28,7 +33,9 @@ void poller::set_access(std::size_t queue, const queue_access& access, time_poin
     source& of = sources_[queue];
     of.access = access;
     of.ready.reset();
-    of.probe_at = access.is_polled && access.consumer_count == 0 ? now + intervals_.probe : never;
+    of.probe_at = access.is_polled && access.consumer_count == 0
+                      ? next_probe_at(now, intervals_.probe)
+                      : never;
     counts_expire_at_ = idle_poll_at_ = now;
 }
 
@@ -87,7 +94,7 @@ time_point poller::on_polled(std::size_t queue, const queue_counts& counts, time
         std::max(counts_expire_at_, now + std::max<time_point::duration>(lifetime, count_lifetime));
     set_ready(of, counts.ready, now);
     if (!may_lack_leader(counts) && of.probe_at != never)
-        of.probe_at = now + intervals_.probe;
+        of.probe_at = next_probe_at(now, intervals_.probe);
     return sent_at;
 }
 
@@ -96,7 +103,7 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
     source& of = sources_[asked.queue];
     const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
     if (of.probe_at != never)
-        of.probe_at = now + intervals_.probe;
+        of.probe_at = next_probe_at(now, intervals_.probe);
     if (ready)
         set_ready(of, *ready, now);
     else if (!asked.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe

@@ -3,8 +3,8 @@
 #include <scheduler/action_queue.hpp>
 #include <scheduler/capacity.hpp>
 #include <scheduler/consumer_set.hpp>
-#include <scheduler/queue_counts.hpp>
 #include <scheduler/queue_selector.hpp>
+#include <task_format/queue_counts.hpp>
 
 #include <chrono>
 #include <cstddef>

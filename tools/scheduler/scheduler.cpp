@@ -7,12 +7,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// The broker notices a lost connection within two heartbeats, and a heartbeat may be a minute.
-constexpr std::chrono::minutes finished_time_max{5};
 /// A broker that takes longer to cancel a consumer must not hold up a stop.
 constexpr std::chrono::seconds quiet_time_max{2};
-constexpr std::chrono::seconds pause_check_time_max{1};
-constexpr std::chrono::milliseconds gathering_time_max{1};
 
 } // namespace
 
@@ -24,11 +20,11 @@ scheduler::scheduler(const scheduler_options& options)
       poller_(options_, consumers_, actions_),
       outbox_(actions_),
       leases_(options.lease_time, actions_),
+      acks_(options, actions_),
+      history_(options, consumers_.size()),
       queues_(options.queue_count(), {breaker(options.breaker_threshold)}),
       room_{.batch_wait = options.batch_wait,
-            .queues = std::vector<queue_capacity>(options.queue_count())},
-      unproven_(consumers_.size(), options.queue_count()),
-      finished_(finished_time_max) {}
+            .queues = std::vector<queue_capacity>(options.queue_count())} {}
 
 /// Every input ends here. The order matters: a consumer is cancelled before an acknowledgement
 /// gives it new credit, and a partial batch starts only if the poller cannot add to it.
@@ -41,7 +37,7 @@ void scheduler::update() {
         // after its single active consumer is cancelled. So tasks are handed back before that.
         if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
             consumers_.plan(room_, poller_.incoming(0, now_), is_connected_);
-            if (!awaits_quiet() && !gathers_settlements())
+            if (!awaits_quiet() && (drain_.is_on || !acks_.is_gathering(now_)))
                 send_settlements();
         }
         if (is_connected_)
@@ -49,11 +45,13 @@ void scheduler::update() {
     } while (dispatch(true));
 }
 
-/// A consumer with a large prefetch is cancelled safely only once its deliveries have stopped. So
-/// until then it gets no new credit, and no task is handed back to its queue.
+/// A consumer with credit is cancelled safely only once its deliveries have stopped. So until then
+/// it gets no new credit, and no task is handed back to its queue, even if the halt has ended.
 bool scheduler::awaits_quiet() {
-    if (!options_.prefetches() || !is_connected_ || !room_.queues.front().is_halted ||
-        consumers_.is_quiet(room_)) {
+    const bool is_halting = (options_.prefetches() || is_paused(0)) &&
+                            room_.queues.front().is_halted && !consumers_.is_quiet(room_);
+    const bool goes_on = quiet_due_at_ != never && consumers_.is_cancelling();
+    if (!is_connected_ || (!is_halting && !goes_on)) {
         quiet_due_at_ = never;
         return false;
     }
@@ -61,27 +59,9 @@ bool scheduler::awaits_quiet() {
     return !actions_.is_due(quiet_due_at_, now_);
 }
 
-/// With short tasks, a write for each acknowledgement would cost more than the task.
-bool scheduler::gathers_settlements() {
-    const std::size_t count_max =
-        (options_.prefetch - options_.slot_count * options_.batch_size) / 2;
-    if (settlements_.empty() || settlements_.size() >= count_max || drain_.is_on)
-        return false;
-    if (settlements_.back().reports_received) // a lease or a returned task awaits the answer
-        return false;
-    settlements_due_at_ = std::min(settlements_due_at_, now_ + gathering_time_max);
-    return !actions_.is_due(settlements_due_at_, now_);
-}
-
 void scheduler::send_settlements() {
-    settlements_due_at_ = never;
     consumers_.on_settlements_sent();
-    for (const action::settle& each : settlements_)
-        actions_.push(each);
-    for (const action::forget& each : forgotten_)
-        actions_.push(each);
-    settlements_.clear();
-    forgotten_.clear();
+    acks_.flush();
 }
 
 void scheduler::measure_room() {
@@ -135,12 +115,13 @@ void scheduler::close_queue(std::size_t queue, time_point now) {
 void scheduler::set_paused(std::size_t queue, bool is_paused, time_point now) {
     now_ = now;
     queues_[queue].is_paused = is_paused;
-    queues_[queue].check_over_at = {};
+    queues_[queue].awaits_pause_check = false;
     update();
 }
 
 void scheduler::await_pause_check(std::size_t queue, time_point now) {
-    queues_[queue].check_over_at = now + pause_check_time_max;
+    now_ = now;
+    queues_[queue].awaits_pause_check = true;
 }
 
 void scheduler::lend_channel(bool is_lent, time_point now) {
@@ -159,7 +140,7 @@ void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
     now_ = now;
     has_unlimited_timeout_ = has_unlimited_timeout;
     is_connected_ = true;
-    finished_.on_reconnected(now);
+    history_.finished().on_reconnected(now);
     poller_.on_connected(now);
     update();
 }
@@ -175,7 +156,7 @@ void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& 
     now_ = now;
     const time_point asked_at = poller_.on_polled(queue, counts.value_or(queue_counts{}), now);
     if (counts)
-        unproven_.on_answer(queue, asked_at);
+        history_.on_answer(queue, asked_at);
     update();
 }
 
@@ -184,7 +165,7 @@ void scheduler::on_fetched(const action::fetch& request, std::optional<std::uint
     now_ = now;
     const time_point asked_at = poller_.on_fetched(request, ready, now);
     if (ready && !request.is_probe)
-        unproven_.on_answer(request.queue, asked_at);
+        history_.on_answer(request.queue, asked_at);
     update();
 }
 
@@ -248,14 +229,14 @@ void scheduler::leave_state(const task& which) {
 
 void scheduler::remove(task& which) {
     if (which.crashes.is_local && !which.is_active()) // it comes again
-        overtaken_.add(which.facts.identity, which.crashes.count);
+        history_.record_crashes(which.facts.identity, which.crashes.count);
     void_claim(which);
     leave_state(which);
     const delivery_number number = which.number;
     outbox_.remove(number);
     suspects_.erase(number);
     tasks_.erase(number);
-    forgotten_.push_back({number});
+    acks_.forget(number);
 }
 
 void scheduler::emit(const task_name& about, task_event&& event) {
@@ -273,7 +254,7 @@ void scheduler::emit(const task& about, task_event&& event) {
 
 bool scheduler::is_finished() const {
     const bool may_receive = !consumers_.are_all_idle() || poller_.is_fetching(now_);
-    return drain_.is_on && tasks_.empty() && unproven_return_count_ == 0 &&
+    return drain_.is_on && tasks_.empty() && !acks_.awaits_return() &&
            (has_connection_ended_ || !may_receive);
 }
 

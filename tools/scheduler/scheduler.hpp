@@ -1,17 +1,16 @@
 #pragma once
 
+#include <scheduler/ack_queue.hpp>
 #include <scheduler/action_queue.hpp>
 #include <scheduler/breaker.hpp>
 #include <scheduler/consumer_set.hpp>
-#include <scheduler/expected_tasks.hpp>
 #include <scheduler/leases.hpp>
 #include <scheduler/outbox.hpp>
-#include <scheduler/overtaken_tasks.hpp>
 #include <scheduler/poller.hpp>
 #include <scheduler/recognition.hpp>
 #include <scheduler/slots.hpp>
 #include <scheduler/task.hpp>
-#include <scheduler/unproven_acks.hpp>
+#include <scheduler/task_history.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -57,9 +56,9 @@ class scheduler {
     /// No task of a paused queue starts, and those that wait here go back. Unlike close_queue(),
     /// this keeps a consumer whose cancel would delete the queue.
     void set_paused(std::size_t queue, bool is_paused, time_point now);
-    /// The queue may have been paused, so no task starts until set_paused(), or for a second.
+    /// The queue may have been paused, so no task starts until set_paused().
     void await_pause_check(std::size_t queue, time_point now);
-    /// Cancels the first consumer, so that its channel can be used otherwise; or undoes that.
+    /// Cancels the consumers, so that one of their channels can be used otherwise; or undoes that.
     void lend_channel(bool is_lent, time_point now);
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
@@ -69,8 +68,6 @@ class scheduler {
     void stop(time_point now);
     /// Terminates all runs, and hands their tasks back.
     void abort(time_point now);
-    /// Forgets the retries that will not come back, and returns how many there were.
-    std::size_t give_up_retries(time_point now) { return expected_.give_up(now); }
 
     // --- results of actions
     /// Returns the number by which actions refer to the delivery.
@@ -112,7 +109,7 @@ class scheduler {
     bool is_finished() const;
     /// True if no task is here, except those that are being handed back.
     bool is_idle() const { return tasks_.size() == returning_count_; }
-    bool is_handing_back() const { return returning_count_ + unproven_return_count_ > 0; }
+    bool is_handing_back() const { return returning_count_ > 0 || acks_.awaits_return(); }
     /// True if it leaves tasks in the broker for now, or has not asked yet: a lack of tasks then
     /// does not mean that there is no work.
     bool expects_tasks() const;
@@ -129,16 +126,14 @@ class scheduler {
     bool is_count_reached() const { return task_limit() == 0; }
     bool awaits_confirm(std::uint64_t number) const { return outbox_.awaits(number); }
     bool awaits_any_confirm() const { return outbox_.awaits_any(); }
-    /// True while the scheduler waits for a prefetching consumer to use up its credit.
-    bool awaits_deliveries(std::size_t consumer) const {
-        return quiet_due_at_ != never && now_ < quiet_due_at_ && !consumers_.is_full(consumer);
-    }
+    /// True if the broker may still deliver to that consumer.
+    bool has_credit(std::size_t consumer) const { return !consumers_.is_full(consumer); }
+    /// True while acknowledgements are held back until the consumers have used up their credit.
+    bool awaits_deliveries() const { return quiet_due_at_ != never && now_ < quiet_due_at_; }
     bool has_leases() const { return !leases_.is_empty(); }
     std::size_t busy_count() const { return slots_.busy_count(); }
     /// Grows with every task that starts or is delayed.
     std::uint64_t activity() const { return started_count_ + delayed_count_; }
-    /// The tasks that failed here, are due again, and have not come back.
-    std::size_t late_retry_count(time_point now) const { return expected_.count_late(now); }
     /// When the oldest run has started; `never` if nothing runs.
     time_point oldest_start() const;
     std::vector<std::string> running_ids() const;
@@ -156,7 +151,7 @@ class scheduler {
         std::size_t delayed_count = 0; // including those that are being postponed
         bool is_quorum = false;
         bool is_paused = false;
-        time_point check_over_at = {}; // see await_pause_check()
+        bool awaits_pause_check = false;
     };
     struct drain_state {
         bool is_on = false;
@@ -164,22 +159,10 @@ class scheduler {
         bool is_aborted = false;
         std::optional<time_point> stopped_at = {};
     };
-    /// What depends on an acknowledgement.
-    struct finished_ack {
-        task_name task;
-        origin from;
-        std::uint64_t lost_runs = 0; // if the broker has taken the task back
-    };
-    struct lease_ack {
-        std::uint64_t lease = 0;
-    };
-    struct return_ack {};
-    using awaited_ack = std::variant<finished_ack, lease_ack, return_ack>;
 
     // scheduler.cpp: the step after every input
     void update();
     bool awaits_quiet();
-    bool gathers_settlements();
     void send_settlements();
     void measure_room();
     void on_timer(task& of, timer_name name);
@@ -273,6 +256,8 @@ class scheduler {
     poller poller_;
     outbox outbox_;
     leases leases_;
+    ack_queue acks_;
+    task_history history_;
 
     std::map<delivery_number, task> tasks_;
     delivery_number last_number_ = 0;
@@ -291,20 +276,7 @@ class scheduler {
     /// The last task was a suspect. More tend to follow, so the worker takes one task at a time.
     bool expects_suspects_ = false;
 
-    /// Held back until update() has cancelled the consumers that must not get new credit.
-    std::vector<action::settle> settlements_;
-    std::vector<action::forget> forgotten_;
-    time_point settlements_due_at_ = never; // see gathers_settlements()
-    time_point quiet_due_at_ = never;       // see awaits_quiet()
-    std::map<delivery_number, awaited_ack> awaited_acks_;
-    std::size_t unproven_return_count_ = 0;
-
-    // what the worker knows about tasks that come again
-    unproven_acks unproven_;
-    finished_tasks finished_;
-    overtaken_tasks overtaken_;
-    expected_tasks expected_;
-    crash_evidence evidence_;
+    time_point quiet_due_at_ = never; // see awaits_quiet()
 };
 
 } // namespace taskwire::tools::scheduling

@@ -85,7 +85,7 @@ struct claim {
 struct crash_count {
     std::uint64_t count = 0;
     bool must_be_noted = false; // in a copy of the task, which runs instead
-    bool is_local = false;      // only this worker knows the count; see overtaken_tasks
+    bool is_local = false;      // only this worker knows the count; see task_history
 };
 
 /// A task from its delivery until it is settled.

@@ -28,10 +28,8 @@ constexpr std::chrono::seconds space_wait_max{10};
 /// What a connection may read ahead meanwhile.
 constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20U;
 
-/// Until a consumer whose channel is lent has stopped, or has started again.
-constexpr std::chrono::seconds lending_time_max{5};
-/// The broker counts a channel for a moment longer than it is open.
-constexpr std::chrono::milliseconds channel_count_lag{200};
+/// A consumer's channel becomes free only when its task has ended.
+constexpr std::chrono::hours lending_time_max{1};
 
 bool extends_timeout(const scheduling::scheduler_options& options) {
     return options.long_runs != scheduling::long_run_policy::ignore;
@@ -44,8 +42,8 @@ runner_context with_handler(runner_context context, decltype(runner_context::on_
 
 } // namespace
 
-driver::driver(scheduler& tasks, runner_context context, fetcher::connections over,
-               uuid_source& ids, work_queues& queues, handlers report)
+driver::driver(scheduler& tasks, runner_context context, connections& over, uuid_source& ids,
+               work_queues& queues, handlers report)
     : strand_(context.executor),
       scheduler_(tasks),
       options_(context.options),
@@ -71,6 +69,8 @@ driver::driver(scheduler& tasks, runner_context context, fetcher::connections ov
                         }}),
       sink_(make_sink()),
       alarm_(strand_) {
+    over_.control().close_when_idle(connections::control_idle_time,
+                                    [this] { return held_.has_unsettled_probe(); });
     for (std::size_t queue = 0; queue < queues.size(); ++queue) {
         if (extends_timeout(tasks.options()))
             queues[queue].consumer_arguments.append("x-consumer-timeout",
@@ -101,18 +101,14 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
     const queue_consumer::handlers report{
         .on_taken_back = std::bind_front(&driver::on_taken_back, this, from),
         .on_unavailable = std::bind_front(report_.on_unavailable, request.queue),
-        .on_open =
-            [this, queue = request.queue] {
-                report_.on_available(queue);
-                execute_actions(); // wakes lend_channel
-            },
+        .on_open = std::bind_front(report_.on_available, request.queue),
         .on_failed = std::bind_front(&driver::on_consumer_failed, this, from),
         .on_unsubscribed =
             [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); },
-        .awaits_deliveries =
-            [this, number = request.consumer] { return scheduler_.awaits_deliveries(number); }};
+        .has_credit = [this, number = request.consumer] { return scheduler_.has_credit(number); },
+        .awaits_deliveries = [this] { return scheduler_.awaits_deliveries(); }};
     return consumers_
-        .try_emplace(request.consumer, strand_, over_.tasks, queues_[request.queue], from, sink_,
+        .try_emplace(request.consumer, strand_, over_, queues_[request.queue], from, sink_,
                      options_.when_cancelled, report)
         .first->second;
 }
@@ -141,7 +137,7 @@ void driver::on_reconnected() {
 /// The nodes of a cluster that is being upgraded differ, so each connection is asked its version.
 asio::awaitable<void> driver::on_connected() {
     try {
-        const table server = co_await over_.tasks.server_properties();
+        const table server = co_await over_.main().server_properties();
         call(&scheduler::on_connected, version_of(server) >= honours_consumer_timeout);
     } catch (const error&) {
         co_return; // the connection is lost again
@@ -209,30 +205,38 @@ std::size_t driver::lingering_consumer_count(std::size_t queue) const {
 }
 
 asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()> use) {
-    if (!consumers_.contains(0))
-        co_return;
-    queue_consumer& lender = consumers_.at(0);
+    const auto is_closed = [this](const auto& each) {
+        return !each.second.is_running() &&
+               held_.unsettled_count({each.second.queue(), each.first}) == 0;
+    };
+    const auto is_kept = [](const auto& each) { return each.second.is_wanted(); };
+    const std::function<bool()> is_ready = [&] {
+        return scheduler_.is_draining() || std::ranges::any_of(consumers_, is_closed) ||
+               std::ranges::all_of(consumers_, is_kept);
+    };
+    co_await await_change([this] { return !is_lending_; }, lending_time_max);
+    is_lending_ = true;
     call(&scheduler::lend_channel, true);
-    co_await await_change([&] { return !lender.is_running() || lender.is_wanted(); },
-                          lending_time_max);
-    if (!lender.is_running() && scheduler_.is_idle() && !scheduler_.is_draining()) {
-        co_await await_change({}, channel_count_lag);
+    co_await await_change(is_ready, lending_time_max);
+    if (!scheduler_.is_draining()) {
+        co_await over_.await_closed_channels();
         co_await use();
-        co_await over_.control.rest();
-        co_await await_change({}, channel_count_lag);
+        co_await await_change([this] { return !scheduler_.awaits_any_confirm(); },
+                              carrier::answer_time_max);
+        co_await over_.control().rest();
+        co_await over_.await_closed_channels();
     }
+    is_lending_ = false;
     call(&scheduler::lend_channel, false);
-    co_await await_change([&] { return lender.is_open() || !lender.is_wanted(); },
-                          lending_time_max);
+    co_await over_.await_closed_channels(); // the consumers get them before anybody else
 }
 
-/// Waits until the condition holds after some actions, but not for longer than `at_most`. Without
-/// a condition it waits that long.
+/// Waits until the condition holds after some actions, but not for longer than `at_most`.
 asio::awaitable<void> driver::await_change(std::function<bool()> condition,
                                            std::chrono::milliseconds at_most) {
     const auto end = clock::now() + at_most;
     const auto changed = std::make_shared<wake_up>(strand_);
-    while (clock::now() < end && !(condition && condition())) {
+    while (clock::now() < end && !condition()) {
         waiters_.push_back(changed);
         co_await changed->wait_until(end);
     }
@@ -243,7 +247,6 @@ asio::awaitable<void> driver::await_change(std::function<bool()> condition,
 void driver::on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next) {
     work_queue& queue = queues_[from.queue];
     ++queue.delivery_count;
-    report_.on_delivery(from.queue);
     auto message = std::make_shared<const delivery>(std::move(next));
     const bool needs_id = traits_.identifies_tasks && !message_id_of(message->properties());
     scheduling::task_facts facts =
@@ -258,6 +261,7 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
             "a producer is waiting for the results of these tasks, but this worker lacks --reply");
     facts.extends_timeout =
         extends_timeout(scheduler_.options()) && std::holds_alternative<consumer>(source);
+    report_.on_delivery(from.queue, facts);
     std::string id = facts.id;
     const auto number = scheduler_.on_delivery(from, std::move(facts), clock::now());
     held_.add({number, from, std::move(source), std::move(message), std::move(id)});

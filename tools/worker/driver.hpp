@@ -32,7 +32,7 @@ class driver {
         /// The scheduler is idle, and its state may have changed.
         std::function<void()> on_idle;
         /// Before the scheduler gets it.
-        std::function<void(std::size_t)> on_delivery;
+        std::function<void(std::size_t, const scheduling::task_facts&)> on_delivery;
         /// The broker has taken tasks back; `task_id` is "" if none was running.
         std::function<void(std::size_t, const error&, const std::string& task_id)> on_taken_back;
         /// A consumer keeps trying meanwhile, and reports each try.
@@ -42,8 +42,8 @@ class driver {
         std::function<void(std::size_t, const error&)> on_fetch_failed;
     };
 
-    /// `over.tasks` need not be open yet.
-    driver(scheduling::scheduler& tasks, runner_context context, fetcher::connections over,
+    /// The main connection need not be open yet.
+    driver(scheduling::scheduler& tasks, runner_context context, connections& over,
            uuid_source& ids, work_queues& queues, handlers report);
     driver(const driver&) = delete;
     driver& operator=(const driver&) = delete;
@@ -63,12 +63,12 @@ class driver {
         (scheduler_.*input)(std::forward<Arguments>(arguments)..., clock::now());
         execute_actions();
     }
-    std::size_t give_up_retries() { return scheduler_.give_up_retries(clock::now()); }
     void on_reconnected();
     /// Kills the running commands at once, and reports nothing.
     void kill();
+    bool is_lending() const { return is_lending_; }
     /// Runs `use` while a consumer's channel is closed for it, because the user may open no further
-    /// one. Does not run it if a task arrives meanwhile.
+    /// one. The worker takes no task meanwhile. Does not run it during a drain.
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
 
     const work_queues& queues() const { return queues_; }
@@ -124,7 +124,7 @@ class driver {
     scheduling::scheduler& scheduler_;
     const worker_options& options_;
     reporter& log_;
-    fetcher::connections over_;
+    connections& over_;
     uuid_source& ids_;
     work_queues& queues_;
     handlers report_;
@@ -139,6 +139,7 @@ class driver {
     std::vector<const held_delivery*> run_tasks_;     // kept for its capacity
     alarm_clock alarm_;
     std::vector<std::shared_ptr<wake_up>> waiters_; // for the next actions
+    bool is_lending_ = false;
     bool is_started_ = false;
     bool is_executing_ = false;
 };

@@ -4,11 +4,12 @@
 #include <broker/policy.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
+#include <task_format/queue_traits.hpp>
 #include <worker/options/options.hpp>
 #include <worker/publish/copy_publisher.hpp>
 #include <worker/publish/lease_client.hpp>
 #include <worker/publish/result_publisher.hpp>
-#include <worker/publish/rungs.hpp>
+#include <worker/services/retry_monitor.hpp>
 
 #include <cstdint>
 #include <deque>
@@ -22,34 +23,35 @@ namespace taskwire::tools::worker {
 /// A queue that a worker takes tasks from, with the queues that keep their copies.
 /// *Lifetimes*: what it gets by reference is borrowed.
 struct work_queue {
-    work_queue(const queue_choice& choice, const worker_options& options, carrier& by,
-               carrier& spare, uuid_source& ids, reporter& say,
-               const std::function<void(const advice&)>& on_refused)
-        : name(choice.name),
-          failed(choice.failed),
-          context(make_advice_context(say.tool(), by.broker(), name)),
-          waiting(name, with_delay_queue_times(options.retries.delays.times), say, failed,
+    work_queue(std::size_t index, const worker_options& options, connections& over,
+               queue_counter& counter, const connection_watch& outages, uuid_source& ids,
+               reporter& log, const std::function<void(const advice&)>& on_refused)
+        : number(index),
+          name(options.queues[index].name),
+          failed(options.queues[index].failed),
+          context(make_advice_context(log.tool(), over.control().broker(), name)),
+          retries(over.executor(), counter, outages, log, options.queues[index],
+                  with_delay_queue_times(options.retries.delays.times),
                   safe_policy(name, context.vhost)),
-          copies(
-              by, {name, failed, !options.shared.must_exist}, say,
-              {on_refused,
-               [this](const std::string& rung, std::chrono::milliseconds at_least) {
-                   waiting.on_retry(rung, rungs::clock::now(), at_least);
-               },
-               [this](const std::string& rung) { waiting.on_missing(rung, rungs::clock::now()); }}),
-          results(by, spare, options, say, on_refused),
-          leases(by, ids, name, options.lease_time, say) {}
+          copies(over.control(), {name, failed, !options.shared.must_exist}, log,
+                 {on_refused, std::bind_front(&retry_monitor::on_retry, &retries),
+                  std::bind_front(&retry_monitor::on_missing, &retries)}),
+          results(over, options, log, on_refused),
+          leases(over.control(), ids, name, options.lease_time, log) {}
 
+    std::size_t number; // as the scheduler calls it
     std::string name;
     std::string failed;
     advice_context context;
-    rungs waiting;
+    retry_monitor retries;
     copy_publisher copies;
     result_publisher results;
     lease_client leases;
     table consumer_arguments;
     std::uint64_t delivery_count = 0;
     std::optional<advice> loss = {}; // why the worker cannot read it; see queue_supervisor
+    queue_traits traits = {};
+    std::string pause_problem = {}; // why its tasks wait; see pause_watch
 };
 
 /// By the numbers that the scheduler gives them.

@@ -13,9 +13,15 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+
 namespace taskwire::tools::worker {
 
 namespace {
+
+/// So that `status` sees a worker from its first task on, unless a queue of the roll call is
+/// silent.
+constexpr std::chrono::seconds joining_time_max{1};
 
 strand make_strand(asio::io_context& io) {
     return asio::make_strand(asio::any_io_executor(io.get_executor()));
@@ -59,25 +65,27 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       watch_(strand_, say, context_, options.shared.reconnect.value_or(reconnect_choice{})),
       how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
-      carrier_(strand_, make_carrier_options(to, say)),
-      spare_carrier_(strand_, to),
-      queues_(make_queues()),
       scheduler_(make_scheduler_options(options)),
+      over_(strand_, make_carrier_options(to, say), options, scheduler_),
+      counter_(over_),
+      queues_(make_queues()),
       lifecycle_(scheduler_, make_lifecycle_options(options), clock::now()),
       signals_(strand_),
       watchdog_(make_stop_limits(options), make_watchdog_message(options, say)),
       driver_(scheduler_,
               {strand_, options, say, out_, family_, watchdog_,
                [this](const scheduling::task_event& what) { on_event(what); }},
-              {client_, carrier_}, ids_, queues_, make_handlers()),
-      supervisor_(strand_, options, {client_, carrier_}, queues_, driver_, watch_, say,
-                  [this](const advice& why) { fail(why); }),
-      monitor_(strand_, options, say, driver_, watch_, carrier_),
-      pauses_(strand_, driver_, carrier_, say),
-      responder_(strand_, driver_, carrier_, watch_, pauses_, monitor_, say),
-      probe_(strand_, queues_, driver_, carrier_, watch_, say),
+              over_, ids_, queues_, make_handlers()),
+      parts_{strand_, options, say, over_, watch_, counter_, queues_, driver_, scheduler_},
+      services_(strand_),
+      supervisor_(parts_, [this](const advice& why) { fail(why); }),
+      sampler_(parts_),
+      monitor_(parts_, sampler_),
+      empty_check_(parts_, supervisor_),
       changed_(strand_),
       alarm_(strand_) {
+    for (const work_queue& each : queues_)
+        pauses_.emplace_back(parts_, supervisor_, each.number);
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         say_.line().share_terminal_with(out_);
@@ -93,19 +101,19 @@ int worker::run() {
         signals_.stop();
         alarm_.stop();
         driver_.stop_timers();
-        supervisor_.stop();
-        monitor_.stop();
-        pauses_.stop();
-        responder_.stop();
-        carrier_.close();
-        spare_carrier_.close();
+        services_.stop();
+        monitor_.close();
+        over_.control().close();
         family_->stop();
         say_.line().detach();
         escalate(fault);
     };
     asio::co_spawn(strand_, work(), asio::bind_cancellation_slot(abort_start_.slot(), on_end));
     io_.run();
-    if (probe_.has_lost_tasks())
+    const auto has_lost_tasks = [](const work_queue& each) {
+        return each.retries.has_lost_tasks();
+    };
+    if (empty_check_.has_lost_tasks() || std::ranges::any_of(queues_, has_lost_tasks))
         lifecycle_.on_vanished();
     if (const auto status = supervisor_.lost_queue_status())
         lifecycle_.on_queue_lost(to_int(*status));
@@ -122,8 +130,8 @@ client_options worker::make_client_options(const connect_options& to) {
 
 work_queues worker::make_queues() {
     work_queues result;
-    for (const queue_choice& each : options_.queues)
-        result.emplace_back(each, options_, carrier_, spare_carrier_, ids_, say_,
+    for (std::size_t each = 0; each < options_.queues.size(); ++each)
+        result.emplace_back(each, options_, over_, counter_, watch_, ids_, say_,
                             [this](const advice& why) { fail(why); });
     return result;
 }
@@ -141,8 +149,8 @@ asio::awaitable<void> worker::work() {
     }
     if (lifecycle_.is_stopped()) { // the coroutine can await nothing more, and no task has begun
         lifecycle_.on_closing();
-        if (client_)
-            client_.close(asio::detached);
+        if (over_.main())
+            over_.main().close(asio::detached);
         co_return;
     }
     if (failure)
@@ -162,9 +170,9 @@ asio::awaitable<void> worker::work() {
 }
 
 asio::awaitable<void> worker::open() {
-    client_ = co_await client::open(strand_, how_);
+    over_.main() = co_await client::open(strand_, how_);
     watch_.on_opened();
-    client_.wait_closed([this](const close_reason& why) {
+    over_.main().wait_closed([this](const close_reason& why) {
         watch_.on_ended();
         on_connection_ended(why);
     });
@@ -174,25 +182,50 @@ asio::awaitable<void> worker::open() {
     }
     if (lifecycle_.has_error())
         co_return;
-    for (std::size_t each = 0; each < queues_.size(); ++each)
-        co_await pauses_.check(each);
     if (options_.runs_commands())
         co_await queues_.front().copies.check_permission();
     if (!options_.next_queue.empty())
         co_await open_next_queue();
-    co_await carrier_.rest(); // at a limit, the consumers need its channel more
-    if (!lifecycle_.has_error() && queues_.size() == 1) { // of several, none may hold up the start
+    if (lifecycle_.has_error())
+        co_return;
+    co_await over_.control().rest();
+    // The services open their channels now, when reaching a limit costs no task its connection.
+    if (!options_.skips_roll_call && !options_.shared.must_exist)
+        co_await join_roll_calls();
+    for (pause_watch& each : pauses_)
+        if (!each.is_fresh())
+            co_await each.check();
+    if (monitor_.shows_counts())
+        co_await counter_.prepare();
+    if (over_.is_short_of_channels()) // then the services have used it
+        co_await over_.control().rest();
+    if (queues_.size() == 1) { // of several, none may hold up the start
         std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
         co_await watch_.repeat_until_done(std::move(step), queues_.front().name);
     }
-    if (!lifecycle_.has_error() && !options_.skips_roll_call && !options_.shared.must_exist)
-        co_await responder_.start();
+}
+
+asio::awaitable<void> worker::join_roll_calls() {
+    const std::string id = ids_.next();
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        services_.start(responders_.emplace_back(parts_, pauses_[queue], monitor_, queue, id));
+    over_.control().on_queue_limit([this] { return give_up_a_queue(); });
+    const auto deadline = clock::now() + joining_time_max;
+    for (roll_call_responder& each : responders_)
+        co_await each.await_first_try(deadline);
+}
+
+asio::awaitable<bool> worker::give_up_a_queue() {
+    bool has_room = false;
+    for (auto each = responders_.begin(); each != responders_.end() && !has_room; ++each)
+        has_room = co_await each->give_up_queue();
+    co_return has_room;
 }
 
 asio::awaitable<void> worker::open_next_queue() {
     const std::string& name = options_.next_queue;
     const advice_context usual =
-        std::exchange(context_, make_advice_context(say_.tool(), carrier_.broker(), name));
+        std::exchange(context_, make_advice_context(say_.tool(), over_.control().broker(), name));
     const bool exists = co_await queues_.front().results.ensure_next_queue();
     context_ = usual; // unless that has thrown
     if (!exists)
@@ -204,8 +237,16 @@ void worker::start_work() {
     say_.detail(fmt::format("working on {} at {}", names_of(queues_), context_.hosts));
     driver_.start();
     monitor_.on_working();
-    asio::co_spawn(strand_, probe_.watch_rungs(), escalate);
-    asio::co_spawn(strand_, pauses_.await_resumes(), escalate);
+    services_.start(monitor_);
+    services_.start(supervisor_);
+    if (monitor_.shows_counts())
+        services_.start(sampler_);
+    if (options_.exit_when_empty)
+        services_.start(empty_check_);
+    for (work_queue& each : queues_) {
+        services_.start(pauses_[each.number]);
+        services_.start(each.retries);
+    }
     lifecycle_.on_working(clock::now());
     watch_lifecycle();
 }
@@ -225,20 +266,18 @@ asio::awaitable<void> worker::close() {
     lifecycle_.on_closing();
     out_.close();
     monitor_.on_closing();
-    probe_.stop();
-    pauses_.stop();
-    responder_.stop();
-    supervisor_.stop();
+    services_.stop();
     if (lifecycle_.is_broker_silent())
-        client_.close(asio::detached); // soon ends what waits for an answer
+        over_.main().close(asio::detached); // soon ends what waits for an answer
     co_await driver_.close();
-    if (watch_.is_connected() && !lifecycle_.is_hurried())
-        co_await probe_.check_rungs(); // for the last time
+    for (work_queue& each : queues_)
+        if (watch_.is_connected() && !lifecycle_.is_hurried())
+            co_await each.retries.check(); // for the last time
     co_await driver_.end_leases();
-    co_await carrier_.rest();
-    if (client_) {
+    co_await over_.control().rest();
+    if (over_.main()) {
         std::error_code lost; // fail() has told
-        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
+        co_await over_.main().close(asio::redirect_error(asio::use_awaitable, lost));
     }
     say_.line().erase();
 }

@@ -10,17 +10,18 @@
 #include <io/wake_up.hpp>
 #include <scheduler/lifecycle.hpp>
 #include <worker/driver.hpp>
-#include <worker/intake/queue_supervisor.hpp>
 #include <worker/options/options.hpp>
 #include <worker/report/monitor.hpp>
+#include <worker/services/empty_check.hpp>
 #include <worker/services/pause_watch.hpp>
-#include <worker/services/queue_probe.hpp>
+#include <worker/services/queue_supervisor.hpp>
 #include <worker/services/roll_call_responder.hpp>
 #include <worker/stop_watchdog.hpp>
 
 #include <asio/cancellation_signal.hpp>
 #include <asio/io_context.hpp>
 
+#include <deque>
 #include <memory>
 #include <string>
 
@@ -52,6 +53,8 @@ class worker {
     asio::awaitable<void> work();
     asio::awaitable<void> open();
     asio::awaitable<void> open_next_queue();
+    asio::awaitable<void> join_roll_calls();
+    asio::awaitable<bool> give_up_a_queue();
     void start_work();
     asio::awaitable<void> await_reader();
     asio::awaitable<void> close();
@@ -81,21 +84,25 @@ class worker {
     connection_watch watch_;
     client_options how_;
     output out_;
-    client client_;
-    carrier carrier_;
-    carrier spare_carrier_; // see result_publisher
+    scheduling::scheduler scheduler_;
+    connections over_;
+    queue_counter counter_;
     uuid_source ids_;
     work_queues queues_;
-    scheduling::scheduler scheduler_;
     scheduling::lifecycle lifecycle_;
     end_signals signals_;
     stop_watchdog watchdog_;
     driver driver_;
+
+    service_context parts_;
+    service_group services_;
     queue_supervisor supervisor_;
+    queue_sampler sampler_;
     monitor monitor_;
-    pause_watch pauses_;
-    roll_call_responder responder_;
-    queue_probe probe_;
+    empty_check empty_check_;
+    std::deque<pause_watch> pauses_;             // by queue
+    std::deque<roll_call_responder> responders_; // the same, or none
+
     wake_up changed_;
     alarm_clock alarm_; // of the lifecycle
     asio::cancellation_signal abort_start_;

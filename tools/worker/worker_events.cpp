@@ -19,7 +19,11 @@ driver::handlers worker::make_handlers() {
                 lifecycle_.on_idle(clock::now());
                 watch_lifecycle();
             },
-        .on_delivery = [this](std::size_t queue) { pauses_.on_delivery(queue); },
+        .on_delivery =
+            [this](std::size_t queue, const scheduling::task_facts& task) {
+                pauses_[queue].on_delivery();
+                empty_check_.on_delivery(queue, task);
+            },
         .on_taken_back = std::bind_front(&worker::on_taken_back, this),
         .on_unavailable = [this](std::size_t queue,
                                  const error& why) { supervisor_.on_unavailable(queue, why); },
@@ -33,7 +37,13 @@ driver::handlers worker::make_handlers() {
 void worker::on_event(const scheduling::task_event& what) {
     monitor_.on_event(what);
     lifecycle_.on_event(what);
-    probe_.on_event(what);
+    const std::size_t queue = what.queue.value_or(0);
+    if (what.kind == scheduling::event_kind::kept)
+        queues_[queue].retries.on_kept();
+    if (what.kind == scheduling::event_kind::retried && options_.exit_when_empty)
+        empty_check_.on_retried(what);
+    if (what.kind == scheduling::event_kind::breaker_opened)
+        asio::co_spawn(strand_, supervisor_.complete_traits(queue), escalate);
     if (what.kind == scheduling::event_kind::command_unusable)
         fail({fmt::format("'{}': {}", options_.command.front(), what.error),
               "check the command; its tasks stay in the queue", exit_code::configuration});
@@ -77,14 +87,18 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
 
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
-    if (std::holds_alternative<client_event::lost>(event)) {
-        pauses_.on_disconnected();
+    if (const auto* lost = std::get_if<client_event::lost>(&event)) {
+        over_.make_room(error(failure{lost->why.code, std::make_shared<close_reason>(lost->why)}));
+        for (pause_watch& each : pauses_)
+            each.on_disconnected();
+        for (roll_call_responder& each : responders_)
+            each.stop_listening();
         driver_.call(&scheduling::scheduler::on_disconnected);
     }
     if (std::holds_alternative<client_event::recovered>(event)) {
         driver_.on_reconnected();
         monitor_.on_reconnected();
-        responder_.on_reconnected();
+        services_.on_reconnected();
     }
 }
 
@@ -141,6 +155,8 @@ void worker::watch_lifecycle() {
 
 void worker::execute(const scheduling::lifecycle_event& what) {
     using said = scheduling::lifecycle_event_kind;
+    if (what.kind == said::empty)
+        empty_check_.report_unseen_retries();
     switch (what.kind) {
     case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);
@@ -166,7 +182,7 @@ void worker::execute(const scheduling::lifecycle_event& what) {
 }
 
 asio::awaitable<void> worker::look_for_tasks() {
-    const queue_probe::finding found = co_await probe_.look_for_tasks();
+    const empty_check::finding found = co_await empty_check_.check();
     if (found.refusal)
         fail(*found.refusal);
     lifecycle_.on_answer(found.is_empty, clock::now());

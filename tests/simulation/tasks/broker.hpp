@@ -12,12 +12,13 @@
 #include <vector>
 
 #include <scheduler/options.hpp>
-#include <scheduler/queue_counts.hpp>
 #include <task_format/delay.hpp>
+#include <task_format/queue_counts.hpp>
 
 #include <simulation/tasks/book.hpp>
 #include <simulation/tasks/delay_record.hpp>
 #include <simulation/tasks/timeline.hpp>
+#include <task_format/queue_traits.hpp>
 
 namespace taskwire::simulation::tasks {
 
@@ -72,7 +73,7 @@ class broker {
         duration ack_timeout{};
         /// A policy sends delayed tasks back from their rungs after it.
         std::chrono::milliseconds rung_time_max = std::chrono::milliseconds::max();
-        std::vector<tools::scheduling::queue_traits> traits; ///< of each queue of tasks
+        std::vector<tools::queue_traits> traits; ///< of each queue of tasks
     };
 
     broker(timeline& time, task_book& book, const settings& how);
@@ -118,9 +119,7 @@ class broker {
     std::size_t ready_count(const std::string& name) const { return queues_.at(name).ready.size(); }
 
     // queues of tasks, by their numbers
-    const tools::scheduling::queue_traits& traits(std::size_t number) const {
-        return how_.traits[number];
-    }
+    const tools::queue_traits& traits(std::size_t number) const { return how_.traits[number]; }
     tools::queue_counts count(std::size_t number) const;
     /// For so long it has no leader: it delivers nothing, and claims to be empty.
     void make_unavailable(std::size_t number, duration time);

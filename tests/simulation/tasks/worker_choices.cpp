@@ -48,7 +48,7 @@ void draw_ends(worker_options& own, dice& roll, bool in_peace) {
     const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
     if (roll.chance(15))
         own.scheduling.task_count_max = roll.between(1, 4);
-    own.lifecycle.ends_when_empty = own.scheduling.awaits_retries = roll.chance(10);
+    own.lifecycle.ends_when_empty = roll.chance(10);
     if (roll.chance(10))
         own.lifecycle.idle_time_max = up_to(20'000);
     if (roll.chance(10))

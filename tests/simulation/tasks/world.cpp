@@ -126,8 +126,8 @@ class task_world {
     /// With a thief only a worker has its task.
     bool may_end() const { return !has_thief_ && fault_count_ > 0; }
 
-    std::vector<tools::scheduling::queue_traits> draw_traits() {
-        std::vector<tools::scheduling::queue_traits> result(options_.scheduling.queue_count());
+    std::vector<tools::queue_traits> draw_traits() {
+        std::vector<tools::queue_traits> result(options_.scheduling.queue_count());
         const bool has_traits = all_.roll.chance(25);
         for (auto& each : result)
             if (has_traits)

@@ -51,7 +51,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
     if (sink_.is_full())
         co_return ready;
     // An acknowledgement would give a temporary consumer new credit, so it waits for the cancel.
-    const scheduling::origin temporary = new_origin();
+    const scheduling::origin temporary = new_origin(request.is_probe);
     try {
         if (request.count > 1) {
             acks_.hold(temporary);
@@ -60,6 +60,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
             const channel on = co_await usual_channel();
             ready = co_await get(on, from_);
         } else {
+            const std::shared_ptr<const void> user = over_.control().user_token();
             const std::optional<channel> on = co_await probe_channel();
             if (on)
                 ready = co_await get(*on, temporary);
@@ -75,7 +76,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
 asio::awaitable<channel> fetcher::usual_channel() {
     if (!channel_ || channel_.reason() ||
         deliveries_.unsettled_count(from_) >= unsettled_get_count_max) {
-        channel_ = co_await over_.tasks.open_channel();
+        channel_ = co_await over_.main().open_channel();
         from_ = new_origin();
     }
     co_return channel_;
@@ -83,10 +84,10 @@ asio::awaitable<channel> fetcher::usual_channel() {
 
 /// Returns nothing while the control connection is unusable; the probe is then skipped.
 asio::awaitable<std::optional<channel>> fetcher::probe_channel() {
-    if (over_.control.is_blocked() || over_.control.awaits_confirm())
+    if (over_.control().is_blocked() || over_.control().awaits_confirm())
         co_return std::nullopt;
     try {
-        channel opened = co_await over_.control.open_channel();
+        channel opened = co_await over_.control().open_channel();
         co_return opened;
     } catch (const error&) {
         co_return std::nullopt;
@@ -105,7 +106,7 @@ asio::awaitable<void> fetcher::fetch_in_bulk(std::size_t count, scheduling::orig
     consumer_options options = sink_.options;
     options.prefetch_count = static_cast<std::uint16_t>(count);
     options.outlives_channel = false;
-    const consumer temporary = co_await open_consumer(over_.tasks, queue_, options);
+    const consumer temporary = co_await open_consumer(over_, queue_, options);
     const std::function<bool()> is_open = [this] { return !is_closed_; };
     bool is_cancelled = false;
     while (count > 0 && !is_closed_) {
@@ -123,7 +124,7 @@ asio::awaitable<void> fetcher::fetch_in_bulk(std::size_t count, scheduling::orig
 }
 
 void fetcher::report(const error& fault) const {
-    if (!is_closed_ && !names_another_queue(fault, queue_.name) &&
+    if (!is_closed_ && !over_.make_room(fault) && !names_another_queue(fault, queue_.name) &&
         (is_away(fault) || is_channel_error(fault) || fault.code() == errc::channels_exhausted))
         on_failed_(fault);
 }

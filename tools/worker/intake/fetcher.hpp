@@ -1,8 +1,8 @@
 #pragma once
 
-#include <broker/carrier.hpp>
 #include <scheduler/actions.hpp>
-#include <scheduler/queue_counts.hpp>
+#include <task_format/queue_counts.hpp>
+#include <worker/connections.hpp>
 #include <worker/intake/ack_sender.hpp>
 #include <worker/intake/delivery_sink.hpp>
 #include <worker/work_queue.hpp>
@@ -22,13 +22,8 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class fetcher {
   public:
-    struct connections {
-        const client& tasks;
-        carrier& control;
-    };
-
     /// `on_failed` gets the errors that concern this queue, but not those of a lost connection.
-    fetcher(connections over, work_queue& queue, std::size_t number, const delivery_sink& sink,
+    fetcher(connections& over, work_queue& queue, std::size_t number, const delivery_sink& sink,
             const in_flight& deliveries, ack_sender& acks,
             std::function<void(const error&)> on_failed)
         : over_(over),
@@ -51,10 +46,12 @@ class fetcher {
     asio::awaitable<std::optional<channel>> probe_channel();
     asio::awaitable<std::uint32_t> get(channel on, scheduling::origin from);
     asio::awaitable<void> fetch_in_bulk(std::size_t count, scheduling::origin from);
-    scheduling::origin new_origin() { return {from_.queue, {}, ++channel_count_}; }
+    scheduling::origin new_origin(bool is_probe = false) {
+        return {from_.queue, {}, ++channel_count_, is_probe};
+    }
     void report(const error& fault) const;
 
-    connections over_;
+    connections& over_;
     work_queue& queue_;
     const delivery_sink& sink_;
     const in_flight& deliveries_;

@@ -52,6 +52,12 @@ std::size_t in_flight::unsettled_count(const scheduling::origin& from) const {
     return static_cast<std::size_t>(std::ranges::count_if(deliveries_, is_counted));
 }
 
+bool in_flight::has_unsettled_probe() const {
+    return std::ranges::any_of(deliveries_, [](const held_delivery& each) {
+        return each.is_unsettled() && each.from.is_probe;
+    });
+}
+
 std::vector<in_flight::closed_channel> in_flight::take_closed_channels() {
     std::vector<closed_channel> result;
     for (held_delivery& each : deliveries_) {

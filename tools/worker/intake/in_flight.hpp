@@ -46,6 +46,7 @@ class in_flight {
     bool is_first(scheduling::delivery_number number, const scheduling::origin& from,
                   proto::channel_id on) const;
     std::size_t unsettled_count(const scheduling::origin& from) const;
+    bool has_unsettled_probe() const;
     std::size_t bytes() const { return bytes_; }
 
     struct closed_channel {

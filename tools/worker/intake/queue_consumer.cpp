@@ -55,25 +55,29 @@ asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<
     }
 }
 
-asio::awaitable<consumer> open_consumer(client on, work_queue& queue, consumer_options options) {
+asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
+                                        consumer_options options) {
     while (true) {
         const table arguments = queue.consumer_arguments;
         options.arguments = arguments.view();
         try {
-            consumer opened = co_await on.open_consumer(queue.name, options);
+            consumer opened = co_await over.main().open_consumer(queue.name, options);
             co_return opened;
         } catch (const error& refusal) {
-            if (!drop_arguments(queue, refusal, !arguments.empty()))
+            if (drop_arguments(queue, refusal, !arguments.empty()))
+                continue;
+            if (!over.make_room(refusal))
                 throw;
         }
+        co_await over.await_closed_channels();
     }
 }
 
-queue_consumer::queue_consumer(const strand& executor, const client& on, work_queue& queue,
+queue_consumer::queue_consumer(const strand& executor, connections& over, work_queue& queue,
                                scheduling::origin from, const delivery_sink& sink,
                                on_cancel when_cancelled, handlers report)
     : strand_(executor),
-      client_(on),
+      over_(over),
       queue_(queue),
       from_(from),
       sink_(sink),
@@ -96,7 +100,7 @@ asio::awaitable<void> queue_consumer::open() {
     if (is_open() || !is_wanted())
         co_return;
     has_arguments_ = !queue_.consumer_arguments.empty();
-    consumer_ = co_await open_consumer(client_, queue_, options_);
+    consumer_ = co_await open_consumer(over_, queue_, options_);
     ++generation_;
     life_.become(state::consuming);
     if (!is_wanted()) // it was cancelled meanwhile
@@ -157,7 +161,7 @@ asio::awaitable<void> queue_consumer::recover(error interruption) {
     if (is_cancelled_by_broker) {
         const bool goes_on = co_await pause_after(proto::interruption::cancelled);
         if (!goes_on) {
-            const bool exists = co_await may_exist(client_, queue_.name);
+            const bool exists = co_await may_exist(over_.main(), queue_.name);
             throw exists ? interruption : error(failure{make_error_code(reply_code::not_found)});
         }
     }
@@ -203,8 +207,9 @@ void queue_consumer::cancel(bool awaits_quiet) {
 }
 
 asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation) {
-    const std::function<bool()> is_current = [&] { return is_open() && generation == generation_; };
-    co_await await_quiet(consumer_, queue_.name, is_current, report_.awaits_deliveries);
+    const auto is_current = [&] { return is_open() && generation == generation_; };
+    const std::function<bool()> may_receive = [&] { return is_current() && report_.has_credit(); };
+    co_await await_quiet(consumer_, queue_.name, may_receive, report_.awaits_deliveries);
     if (is_current())
         send_cancel();
 }

@@ -16,8 +16,10 @@
 namespace taskwire::tools::worker {
 
 /// Opens a consumer with the queue's consumer arguments, or without them if the queue refuses them.
+/// At a limit on channels it first makes the services give up theirs.
 /// *Errors*: throws taskwire::error.
-asio::awaitable<consumer> open_consumer(client on, work_queue& queue, consumer_options options);
+asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
+                                        consumer_options options);
 
 /// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. It
 /// checks the queue only while `wanted` is true, and beyond 50 checks only while `expects_more` is.
@@ -39,11 +41,12 @@ class queue_consumer {
         /// It cannot go on; the error is 404 if the queue was deleted. on_unsubscribed follows.
         std::function<void(const error&)> on_failed;
         std::function<void()> on_unsubscribed;
-        /// See scheduler::awaits_deliveries.
+        /// See the scheduler's functions of these names.
+        std::function<bool()> has_credit;
         std::function<bool()> awaits_deliveries;
     };
 
-    queue_consumer(const strand& executor, const client& on, work_queue& queue,
+    queue_consumer(const strand& executor, connections& over, work_queue& queue,
                    scheduling::origin from, const delivery_sink& sink, on_cancel when_cancelled,
                    handlers report);
     queue_consumer(const queue_consumer&) = delete;
@@ -85,7 +88,7 @@ class queue_consumer {
     void send_cancel();
 
     strand strand_;
-    const client& client_;
+    connections& over_;
     work_queue& queue_;
     scheduling::origin from_;
     const delivery_sink& sink_;

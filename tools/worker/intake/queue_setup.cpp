@@ -1,7 +1,6 @@
 #include <worker/intake/queue_setup.hpp>
 
 #include <broker/broker_version.hpp>
-#include <broker/queue_traits.hpp>
 #include <broker/queues.hpp>
 #include <task_format/queue_plan.hpp>
 
@@ -13,11 +12,20 @@ namespace taskwire::tools::worker {
 
 namespace {
 
+/// What the refusal that is_stream() causes has besides the queue's name and the vhost.
+constexpr std::size_t stream_refusal_size = 115;
+
 /// Of a queue that exists.
-asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& queue,
-                                                 const worker_options& options) {
+asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_queue& queue,
+                                                 const worker_options& options,
+                                                 bool may_be_stream) {
+    const client on = over.main();
     // With several queues, no consumer shows at the start whether the user may read this one.
-    const auto is_log = co_await is_stream(on, queue.name, options.queues.size() > 1);
+    const bool must_be_readable = options.queues.size() > 1;
+    std::optional<bool> is_log;
+    if ((may_be_stream || must_be_readable) &&
+        !refusal_may_overflow(queue.name, over.control().broker(), stream_refusal_size))
+        is_log = co_await is_stream(on, queue.name, must_be_readable);
     if (is_log.value_or(false))
         co_return advice{
             fmt::format("'{}' is a stream, which would deliver every task to every worker",
@@ -36,23 +44,36 @@ asio::awaitable<std::optional<advice>> find_flaw(client on, const work_queue& qu
 
 } // namespace
 
-asio::awaitable<setup_result> set_up(client on, const work_queue& queue,
+bool depends_on_traits(const worker_options& options) {
+    return options.queues.size() > 1 || options.batch_size || options.rate.interval.count() > 0 ||
+           (options.runner() == runner_kind::stay_open && options.prefetch_count > options.jobs);
+}
+
+/// These refusals can repeat the queue's name, so any name that is not ASCII is a risk.
+asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& queue,
+                                          const worker_options& options, bool needs_all) {
+    const request_risk risk =
+        refusal_may_overflow(queue.name, over.control().broker(), short_string_size_max)
+            ? request_risk::always
+            : request_risk::none;
+    return inspect_queue([&over, risk] { return over.open_side_channel(risk); },
+                         plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
+}
+
+asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,
                                      const worker_options& options, reporter& say) {
+    const client on = over.main();
     const table server = co_await on.server_properties();
     if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
         say.warning_once(warning);
     const std::vector<binding> bindings = bindings_of(options.shared);
-    scheduling::queue_traits traits;
+    queue_inspection found{{.is_quorum = options.shared.type == queue_type::quorum}};
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
-        auto flaw = co_await find_flaw(on, queue, options);
+        found = co_await inspect(over, queue, options, depends_on_traits(options));
+        auto flaw = co_await find_flaw(over, queue, options, found.may_be_stream);
         if (flaw)
             co_return *flaw;
-        const bool is_plain =
-            options.queues.size() == 1 && !options.batch_size && options.rate.interval.count() == 0;
-        const planned_queue expected =
-            plan_work_queue(queue.name, options.shared.type, queue.failed);
-        traits = co_await inspect_queue(on, expected, !is_plain);
     } else if (options.shared.must_exist) {
         co_return advice{fmt::format("queue '{}' does not exist", queue.name),
                          "remove --must-exist to have it created", exit_code::configuration};
@@ -64,7 +85,7 @@ asio::awaitable<setup_result> set_up(client on, const work_queue& queue,
                              queue.failed));
     }
     co_await bind_queue(on, queue.name, bindings);
-    co_return traits;
+    co_return found;
 }
 
 } // namespace taskwire::tools::worker

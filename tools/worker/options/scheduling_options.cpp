@@ -211,9 +211,7 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .long_runs = from.shared.must_exist ? long_run_policy::warn : long_run_policy::lease,
         .lease_time = from.lease_time,
         .kills_on_loss = from.kills_on_lost,
-        .has_drain_timeout = from.drain_timeout.has_value(),
-        // Workers that poll cannot see each other, so none can tell who else may have got a retry.
-        .awaits_retries = from.exit_when_empty && from.queues.size() == 1};
+        .has_drain_timeout = from.drain_timeout.has_value()};
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
     if (from.runner() == runner_kind::print) { // each body on its way to stdout is a run

@@ -105,7 +105,9 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     try {
         // RabbitMQ 4 nacks messages for a node that has crashed, and then does not answer this
         // request. The results of other tasks must not wait behind it.
-        co_await read_queue_counts(was_returned ? by_ : spare_, queue);
+        // Anybody can choose this name, so it must not get the chance to close the main connection.
+        const side_channel on = co_await over_.open_side_channel(request_risk::always);
+        co_await read_queue_counts(on, queue);
     } catch (const error& fault) {
         if (is_away(fault) || !is_channel_error(fault))
             throw;

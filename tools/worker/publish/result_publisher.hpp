@@ -1,9 +1,9 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/carrier.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/outbox.hpp>
+#include <worker/connections.hpp>
 #include <worker/options/options.hpp>
 
 #include <chrono>
@@ -20,12 +20,11 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class result_publisher {
   public:
-    /// `spare` is another connection, for requests that may get no answer.
     /// `on_forbidden`: the user may not publish at all.
-    result_publisher(carrier& by, carrier& spare, const worker_options& options, reporter& log,
+    result_publisher(connections& over, const worker_options& options, reporter& log,
                      std::function<void(const advice&)> on_forbidden)
-        : by_(by),
-          spare_(spare),
+        : by_(over.control()),
+          over_(over),
           options_(options),
           log_(log),
           on_forbidden_(std::move(on_forbidden)) {}
@@ -53,7 +52,7 @@ class result_publisher {
     void warn(const std::string& queue, const std::string& problem);
 
     carrier& by_;
-    carrier& spare_;
+    connections& over_;
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;

@@ -1,16 +1,12 @@
 #include <worker/report/monitor.hpp>
 
-#include <broker/queue_stats.hpp>
-#include <broker/queues.hpp>
 #include <console/progress.hpp>
-#include <io/escalate.hpp>
 #include <io/host_name.hpp>
 #include <units/duration.hpp>
 #include <units/number.hpp>
 #include <worker/report/event_json.hpp>
 #include <worker/report/stderr_log.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -35,25 +31,23 @@ bool is_about_commands(scheduling::event_kind which) {
 
 } // namespace
 
-monitor::monitor(const strand& executor, const worker_options& options, reporter& say,
-                 const driver& tasks, const connection_watch& connection, carrier& by)
-    : strand_(executor),
-      options_(options),
-      say_(say),
-      driver_(tasks),
-      connection_(connection),
-      by_(by),
+monitor::monitor(const service_context& context, const queue_sampler& samples)
+    : service(context.executor),
+      options_(context.options),
+      say_(context.log),
+      driver_(context.intake),
+      connection_(context.outages),
+      control_(context.over.control()),
+      samples_(samples),
       counts_(clock::now()),
-      queues_(options.queues.size(), health::queue_health(options.stall_time)),
-      ticker_(executor, say),
-      next_count_(executor),
-      next_slot_check_(executor),
-      next_report_(executor) {
-    for (const queue_choice& each : options.queues)
+      ticker_(context.executor, context.log),
+      next_report_(context.executor) {
+    for (const queue_choice& each : options_.queues)
         metrics_.add_queue(each.name);
-    if (const auto& where = options.health_address) {
+    if (const auto& where = options_.health_address) {
         try {
-            server_.emplace(executor, *where, [this](const auto& asked) { return respond(asked); });
+            server_.emplace(context.executor, *where,
+                            [this](const auto& asked) { return respond(asked); });
         } catch (const std::system_error& fault) {
             throw usage_error(fmt::format("--health: cannot listen on {}: {}; give another address",
                                           where->text(), fault.code().message()),
@@ -71,10 +65,10 @@ void monitor::on_working() {
                   [this, begin = clock::now() + redrawn_line::interval](std::size_t width) {
                       return clock::now() < begin ? "" : status(width);
                   });
-    if (server_ || is_plain || say_.line().enabled())
-        asio::co_spawn(strand_, count_tasks(), escalate);
-    if (server_ || manager_)
-        asio::co_spawn(strand_, watch_slots(), escalate);
+}
+
+bool monitor::shows_counts() const {
+    return server_ || options_.shared.progress == progress_choice::plain || say_.line().enabled();
 }
 
 void monitor::on_draining() {
@@ -85,15 +79,12 @@ void monitor::on_draining() {
 
 void monitor::on_closing() {
     on_draining();
-    is_closing_ = true;
     ticker_.stop();
-    next_count_.now();
-    next_slot_check_.now();
 }
 
-void monitor::stop() {
+void monitor::close() {
     on_closing();
-    is_stopped_ = true;
+    is_closed_ = true;
     next_report_.cancel();
     if (server_)
         server_->stop();
@@ -153,8 +144,8 @@ std::string monitor::status(std::size_t width) {
                       .is_connected = connection_.is_connected()};
     if (counts_.retried() > 0)
         now.retried = counts_.retried();
-    for (const health::queue_health& each : queues_)
-        if (const auto count = each.ready(clock::now()))
+    for (const work_queue& each : driver_.queues())
+        if (const auto count = samples_.ready(each.number))
             now.ready = now.ready.value_or(0) + *count;
     return render(now, width);
 }
@@ -178,54 +169,19 @@ void monitor::summarize(std::uint64_t written) {
     if (driver_.tasks().is_any_breaker_open())
         say_.warning(fmt::format(
             "exiting while every task{} is failing; fix the cause before you restart the worker",
-            queues_.size() > 1 ? " of a queue" : ""));
+            options_.queues.size() > 1 ? " of a queue" : ""));
     say_.plain(render(summary));
 }
 
 // --- for programs
 
-asio::awaitable<void> monitor::count_tasks() {
-    co_await next_count_.wait_for(redrawn_line::interval); // a short run asks nothing
-    while (!is_closing_) {
-        for (std::size_t queue = 0; queue < queues_.size() && !is_closing_; ++queue)
-            if (connection_.is_connected() && !driver_.queues()[queue].loss)
-                co_await count_tasks_of(queue);
-        if (!is_closing_)
-            co_await next_count_.wait_for(health::queue_health::count_interval);
-    }
-}
-
-/// Not on a consumer's channel: a refusal would close that.
-asio::awaitable<void> monitor::count_tasks_of(std::size_t queue) {
-    queues_[queue].on_asked(clock::now());
-    try {
-        const queue_counts counts = co_await read_queue_counts(by_, options_.queues[queue].name);
-        queues_[queue].on_counts(counts,
-                                 {driver_.consumer_count(queue) > 0,
-                                  driver_.tasks().awaits_task(queue),
-                                  driver_.queues()[queue].delivery_count},
-                                 clock::now());
-    } catch (const error& refusal) {
-        const bool is_unavailable = refusal.code() == reply_code::not_found || is_away(refusal);
-        queues_[queue].on_refused(is_unavailable && !by_.is_blocked());
-    }
-}
-
-health::probe_obstacle monitor::probe_obstacle() const {
-    if (by_.is_blocked())
-        return health::probe_obstacle::alarm;
-    return by_.awaits_confirm() ? health::probe_obstacle::pending_confirm
-                                : health::probe_obstacle::none;
-}
-
-/// Apart from count_tasks(), which may wait behind the very copy that holds a slot.
-asio::awaitable<void> monitor::watch_slots() {
-    while (!is_closing_) {
+asio::awaitable<void> monitor::run() {
+    while ((server_ || manager_) && !is_stopped()) {
         if (!driver_.tasks().is_stuck())
             stuck_since_.reset();
         else if (!stuck_since_)
             stuck_since_ = clock::now();
-        co_await next_slot_check_.wait_for(slot_check_interval);
+        co_await sleep_for(slot_check_interval);
     }
 }
 
@@ -244,16 +200,16 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     if (driver_.tasks().is_draining())
         return "shutting down: it takes no more tasks";
     if (is_stuck())
-        return by_.is_blocked() ? "all slots are stuck: the broker has a memory or disk alarm"
-                                : "all slots are stuck: their tasks cannot be started or moved to "
-                                  "another queue; see the log";
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        return control_.is_blocked()
+                   ? "all slots are stuck: the broker has a memory or disk alarm"
+                   : "all slots are stuck: their tasks cannot be started or moved to "
+                     "another queue; see the log";
+    for (std::size_t queue = 0; queue < options_.queues.size(); ++queue) {
         if (const auto& loss = driver_.queues()[queue].loss)
             return loss->problem;
         const std::string& name = options_.queues[queue].name;
-        const std::string problem = connection_.awaits_queue(name)
-                                        ? "is unavailable"
-                                        : queues_[queue].problem(clock::now(), probe_obstacle());
+        const std::string problem =
+            connection_.awaits_queue(name) ? "is unavailable" : samples_.problem(queue);
         if (!problem.empty())
             return fmt::format("queue '{}' {}", name, problem);
     }
@@ -261,15 +217,18 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
         return connection_.binding_problem();
     if (phase_ != health::service_phase::ready)
         return "starting";
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+    for (std::size_t queue = 0; queue < options_.queues.size(); ++queue) {
         if (only_for.value_or(queue) != queue)
             continue;
         if (driver_.tasks().is_paused(queue))
             return fmt::format("queue '{}' is paused", options_.queues[queue].name);
+        if (const std::string& problem = driver_.queues()[queue].pause_problem; !problem.empty())
+            return problem;
         if (driver_.tasks().is_breaker_open(queue)) {
-            return queues_.size() == 1 ? "paused: every task fails"
-                                       : fmt::format("paused: every task of queue '{}' fails",
-                                                     options_.queues[queue].name);
+            return options_.queues.size() == 1
+                       ? "paused: every task fails"
+                       : fmt::format("paused: every task of queue '{}' fails",
+                                     options_.queues[queue].name);
         }
     }
     return {};
@@ -290,8 +249,9 @@ health::response monitor::respond(const health::request& asked) const {
                          .oldest_running = now - std::min(now, driver_.tasks().oldest_start()),
                          .is_connected = connection_.is_connected(),
                          .is_ready = why_not_ready().empty()};
-    for (const health::queue_health& each : queues_)
-        state.ready_tasks.push_back(state.is_connected ? each.ready(now) : std::nullopt);
+    for (const work_queue& each : driver_.queues())
+        state.ready_tasks.push_back(state.is_connected ? samples_.ready(each.number)
+                                                       : std::nullopt);
     return {200, metrics_.render(state)};
 }
 
@@ -326,7 +286,7 @@ worker_report monitor::report_on(std::size_t queue) const {
 }
 
 void monitor::report() {
-    if (!manager_ || is_stopped_)
+    if (!manager_ || is_closed_)
         return;
     const std::string problem = why_not_ready();
     if (connection_.is_in_outage())

@@ -3,17 +3,16 @@
 #include <broker/connection_watch.hpp>
 #include <console/status_ticker.hpp>
 #include <health/metrics.hpp>
-#include <health/queue_health.hpp>
 #include <health/server.hpp>
 #include <health/service_manager.hpp>
 #include <task_format/roll_call.hpp>
 #include <worker/driver.hpp>
 #include <worker/report/event_text.hpp>
 #include <worker/report/statistics.hpp>
+#include <worker/services/queue_sampler.hpp>
 
 #include <optional>
 #include <string>
-#include <vector>
 
 namespace taskwire::tools::worker {
 
@@ -21,14 +20,18 @@ namespace taskwire::tools::worker {
 /// its reports to a service manager. It changes nothing about tasks.
 /// *Lifetimes*: it must outlive the run of the event loop; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
-class monitor {
+class monitor : public service {
   public:
     /// *Errors*: throws usage_error if it cannot listen.
-    monitor(const strand& executor, const worker_options& options, reporter& say,
-            const driver& tasks, const connection_watch& connection, carrier& by);
+    monitor(const service_context& context, const queue_sampler& samples);
     monitor(const monitor&) = delete;
     monitor& operator=(const monitor&) = delete;
     ~monitor() = default;
+
+    /// Notes for how long the slots have been stuck.
+    asio::awaitable<void> run();
+    /// True if anybody would see the counts of the queue_sampler.
+    bool shows_counts() const;
 
     /// The broker has registered the consumers.
     void on_working();
@@ -36,10 +39,10 @@ class monitor {
     void say(const event_line& line, const std::string& remedy = {});
     void on_reconnected() { metrics_.on_reconnected(); }
     void on_draining();
-    /// It asks the broker nothing more, and shows no more status.
+    /// It shows no more status.
     void on_closing();
-    /// Lets the event loop end.
-    void stop();
+    /// Stops answering --health and reporting, which go on while the worker closes.
+    void close();
 
     /// For a roll call; without the id.
     worker_report report_on(std::size_t queue) const;
@@ -47,13 +50,7 @@ class monitor {
     void summarize(std::uint64_t written);
 
   private:
-    using clock = std::chrono::steady_clock;
-
     void log(const scheduling::task_event& what);
-    asio::awaitable<void> count_tasks();
-    asio::awaitable<void> count_tasks_of(std::size_t queue);
-    health::probe_obstacle probe_obstacle() const;
-    asio::awaitable<void> watch_slots();
     bool is_stuck() const;
     std::string status(std::size_t width);
     std::size_t slot_count() const { return options_.runs_commands() ? options_.jobs : 1; }
@@ -64,25 +61,21 @@ class monitor {
     health::response respond(const health::request& asked) const;
     void report();
 
-    strand strand_;
     const worker_options& options_;
     reporter& say_;
     const driver& driver_;
     const connection_watch& connection_;
-    carrier& by_;
+    const carrier& control_;
+    const queue_sampler& samples_;
     statistics counts_;
     health::metrics metrics_;
-    std::vector<health::queue_health> queues_;
     std::optional<health::server> server_;
     health::service_manager manager_;
     status_ticker ticker_;
-    wake_up next_count_;
-    wake_up next_slot_check_;
     std::optional<clock::time_point> stuck_since_;
     asio::steady_timer next_report_;
     health::service_phase phase_ = health::service_phase::starting;
-    bool is_closing_ = false;
-    bool is_stopped_ = false;
+    bool is_closed_ = false;
 };
 
 } // namespace taskwire::tools::worker

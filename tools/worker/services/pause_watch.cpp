@@ -1,76 +1,164 @@
 #include <worker/services/pause_watch.hpp>
 
 #include <broker/pause_marker.hpp>
-#include <io/escalate.hpp>
+#include <cli/shell_word.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <fmt/format.h>
+
+#include <functional>
+#include <utility>
 
 namespace taskwire::tools::worker {
 
-pause_watch::pause_watch(const strand& executor, driver& tasks, carrier& by, reporter& log)
-    : strand_(executor),
-      driver_(tasks),
-      by_(by),
-      log_(log),
-      queues_(tasks.queues().size()),
-      stopped_(executor) {}
+namespace {
 
-asio::awaitable<void> pause_watch::check(std::size_t queue) {
-    queue_state& of = queues_[queue];
-    const std::string& name = driver_.queues()[queue].name;
-    std::optional<bool> found;
-    of.has_missed = false;
-    try {
-        found = co_await read_pause(by_, name);
-        of.is_forbidden = false;
-    } catch (const error& fault) {
-        of.is_forbidden = fault.code() == reply_code::access_refused;
-        log_.detail(fmt::format("cannot check whether '{}' is paused: {}", name, fault.what()));
-    }
-    of.checked_at = clock::now();
-    const bool was_paused = driver_.tasks().is_paused(queue);
-    if (found.value_or(was_paused) != was_paused) {
-        log_.info(was_paused ? fmt::format("queue '{}' has been resumed", name)
-                             : fmt::format("queue '{}' is paused; to resume it: taskwire resume {}",
-                                           name, shell_operands({name})));
-    }
-    driver_.call(&scheduling::scheduler::set_paused, queue, found.value_or(was_paused));
+using scheduling::scheduler;
+
+/// A busy worker refreshes an answer before it expires, so that no task has to wait for that.
+struct answer_lifetime {
+    std::chrono::seconds refresh;
+    std::chrono::seconds expiry;
+};
+constexpr answer_lifetime unannounced{std::chrono::seconds{4}, std::chrono::seconds{5}};
+/// The broker logs each check of a queue that is not paused as an error.
+constexpr answer_lifetime announced{std::chrono::seconds{60}, std::chrono::seconds{75}};
+
+scheduling::backoff make_read_backoff() {
+    return {std::chrono::milliseconds{200}, std::chrono::seconds{5}};
 }
 
-asio::awaitable<void> pause_watch::await_resumes() {
-    while (!is_stopped_) {
-        co_await stopped_.wait_for(answer_lifetime);
-        for (std::size_t queue = 0; queue < queues_.size() && !is_stopped_; ++queue)
-            if (driver_.tasks().is_paused(queue) && queues_[queue].is_stale() && !by_.is_blocked())
-                co_await check(queue);
-    }
+} // namespace
+
+pause_watch::pause_watch(const service_context& context, queue_supervisor& supervisor,
+                         std::size_t queue)
+    : service(context.executor),
+      context_(context),
+      supervisor_(supervisor),
+      queue_(context.queues[queue]),
+      checked_(context.executor) {}
+
+pause_watch::clock::time_point pause_watch::refresh_at() const {
+    return read_at_ ? *read_at_ + (is_announced_ ? announced : unannounced).refresh
+                    : clock::time_point{};
 }
 
-void pause_watch::stop() {
-    is_stopped_ = true;
-    stopped_.now();
+pause_watch::clock::time_point pause_watch::expires_at() const {
+    return read_at_ ? *read_at_ + (is_announced_ ? announced : unannounced).expiry
+                    : clock::time_point{};
 }
 
-void pause_watch::set_announced(std::size_t queue, bool is_announced) {
-    queues_[queue].is_announced = is_announced;
+void pause_watch::set_announced(bool is_announced) {
+    is_announced_ = is_announced;
+    wake();
 }
 
-void pause_watch::on_delivery(std::size_t queue) {
-    queue_state& of = queues_[queue];
-    if (!of.is_stale() || of.is_forbidden || of.is_checking || by_.is_blocked() || is_stopped_)
+/// An idle worker reads the marker on its main connection, so its task waits only for a moment.
+void pause_watch::on_delivery() {
+    if (is_forbidden_ || borrows_channel_ || is_fresh() || is_stopped())
         return;
-    of.is_checking = true;
-    driver_.call(&scheduling::scheduler::await_pause_check, queue);
-    asio::co_spawn(strand_, check(queue), [this, queue](const std::exception_ptr& fault) {
-        queues_[queue].is_checking = false;
-        escalate(fault);
-    });
+    if (clock::now() >= expires_at() || context_.over.may_use_main())
+        context_.intake.call(&scheduler::await_pause_check, queue_.number);
+    if (!std::exchange(is_wanted_, true))
+        wake();
 }
 
-void pause_watch::on_disconnected() {
-    for (queue_state& each : queues_)
-        each.has_missed = true;
+asio::awaitable<void> pause_watch::run() {
+    scheduling::backoff backoff = make_read_backoff();
+    while (!is_stopped()) {
+        // A channel cannot be borrowed while a task waits on it, so then the check comes first.
+        const bool polls = is_paused() || borrows_channel_;
+        if (!context_.outages.is_connected() || (!is_wanted_ && !polls) || is_checking_) {
+            co_await sleep();
+        } else if (!is_wanted_ && is_fresh()) {
+            co_await sleep_until(refresh_at());
+        } else {
+            co_await check(true);
+            if (is_wanted_)
+                co_await sleep_for(backoff.next());
+            else
+                backoff.reset();
+        }
+    }
+}
+
+asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
+    while (is_checking_)
+        co_await checked_.wait();
+    is_checking_ = true;
+    const bool is_read = co_await read();
+    borrows_channel_ =
+        !is_read && context_.over.control().lacks_channel() && may_borrow_channel && !is_paused();
+    if (borrows_channel_) {
+        if (queue_.pause_problem.empty()) // the tasks that are here must leave their channels
+            context_.intake.call(&scheduler::set_paused, queue_.number, false);
+        const std::function<asio::awaitable<void>()> use = [this] {
+            return read_on_lent_channel();
+        };
+        co_await context_.intake.lend_channel(use);
+    } else if (!is_read) {
+        on_unreadable();
+    }
+    is_checking_ = false;
+    checked_.now();
+    wake();
+}
+
+/// The worker takes no tasks meanwhile.
+asio::awaitable<void> pause_watch::read_on_lent_channel() {
+    for (scheduling::backoff backoff = make_read_backoff(); !is_stopped();) {
+        const bool is_read = co_await read();
+        if (is_read)
+            break;
+        on_unreadable();
+        co_await sleep_for(backoff.next());
+    }
+}
+
+/// Passes the answer to the scheduler. Returns false if there is none.
+asio::awaitable<bool> pause_watch::read() {
+    bool has_marker = is_paused();
+    try {
+        const side_channel on = co_await context_.over.open_side_channel();
+        has_marker = co_await read_pause(on, queue_.name);
+        is_forbidden_ = false;
+    } catch (const error& fault) {
+        obstacle_ = advise(fault, queue_.context).problem;
+        context_.log.detail(
+            fmt::format("cannot check whether '{}' is paused: {}", queue_.name, obstacle_));
+        is_forbidden_ = fault.code() == reply_code::access_refused;
+        if (!is_forbidden_)
+            co_return false;
+    }
+    read_at_ = clock::now();
+    if (has_marker && !is_paused()) {
+        context_.intake.call(&scheduler::await_pause_check, queue_.number);
+        co_await supervisor_.complete_traits(queue_.number); // before its consumers are cancelled
+        context_.log.info(fmt::format("queue '{}' is paused; to resume it: taskwire resume {}",
+                                      queue_.name, shell_operands({queue_.name})));
+        supervisor_.warn_of_unknown_traits(queue_.number);
+    } else if (!has_marker && is_paused()) {
+        if (context_.over.is_short_of_channels())
+            co_await context_.over.await_closed_channels();
+        context_.log.info(fmt::format("queue '{}' has been resumed", queue_.name));
+    } else if (!has_marker && !queue_.pause_problem.empty()) {
+        context_.log.info(fmt::format("queue '{}' is not paused", queue_.name));
+    }
+    is_wanted_ = has_failed_ = false;
+    queue_.pause_problem.clear();
+    context_.intake.call(&scheduler::set_paused, queue_.number, has_marker);
+    co_return true;
+}
+
+/// One failure is not reported, because it is usually a lost connection.
+void pause_watch::on_unreadable() {
+    context_.intake.call(&scheduler::await_pause_check, queue_.number);
+    const bool is_repeated = std::exchange(has_failed_, true);
+    is_wanted_ = true;
+    if (!is_repeated || is_stopped() || !queue_.pause_problem.empty())
+        return;
+    queue_.pause_problem = fmt::format("cannot check whether queue '{}' is paused", queue_.name);
+    context_.log.warning(
+        fmt::format("{}, so its tasks wait: {}; trying again", queue_.pause_problem, obstacle_));
 }
 
 } // namespace taskwire::tools::worker

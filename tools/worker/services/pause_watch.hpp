@@ -1,65 +1,56 @@
 #pragma once
 
-#include <broker/carrier.hpp>
-#include <io/wake_up.hpp>
-#include <worker/driver.hpp>
+#include <worker/services/queue_supervisor.hpp>
+#include <worker/services/service.hpp>
+#include <worker/services/service_context.hpp>
 
 #include <chrono>
 #include <cstddef>
-#include <vector>
+#include <optional>
+#include <string>
 
 namespace taskwire::tools::worker {
 
-/// Tells the scheduler which queues are paused. `taskwire pause` announces a change by a roll call.
-/// If its last answer is stale, the worker also checks the marker itself: before it starts a task,
-/// and while it is paused. So a worker with an empty queue sends nothing.
+/// Tells the scheduler whether one queue is paused. `taskwire pause` announces a change by a roll
+/// call. An announcement can be missed, so the worker also reads the marker now and then while the
+/// queue is paused or brings tasks. While the marker cannot be read, no task of the queue starts.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
-class pause_watch {
+class pause_watch : public service {
   public:
-    /// For how long an answer is trusted if nobody announces changes.
-    static constexpr std::chrono::seconds answer_lifetime{5};
-    /// An announcement is a message, so a broker alarm blocks it. The broker logs each check.
-    static constexpr std::chrono::seconds announced_answer_lifetime{60};
+    pause_watch(const service_context& context, queue_supervisor& supervisor, std::size_t queue);
 
-    pause_watch(const strand& executor, driver& tasks, carrier& by, reporter& log);
+    asio::awaitable<void> run();
+    /// Reads the marker now.
+    asio::awaitable<void> check(bool may_borrow_channel = false);
+    /// True if the last answer is recent, and no announcement can have been missed since.
+    bool is_fresh() const { return clock::now() < refresh_at(); }
 
-    /// Reads the marker. If that is impossible, the queue stays as it is.
-    asio::awaitable<void> check(std::size_t queue);
-    /// Until stop().
-    asio::awaitable<void> await_resumes();
-    void stop();
-
-    void set_announced(std::size_t queue, bool is_announced);
+    void set_announced(bool is_announced);
     /// Call it before the scheduler gets the delivery.
-    void on_delivery(std::size_t queue);
-    /// An announcement may have been missed.
-    void on_disconnected();
+    void on_delivery();
+    void on_disconnected() { read_at_.reset(); }
 
   private:
-    using clock = std::chrono::steady_clock;
+    clock::time_point refresh_at() const;
+    clock::time_point expires_at() const;
+    bool is_paused() const { return context_.tasks.is_paused(queue_.number); }
+    asio::awaitable<bool> read();
+    asio::awaitable<void> read_on_lent_channel();
+    void on_unreadable();
 
-    struct queue_state {
-        bool is_stale() const {
-            return has_missed ||
-                   clock::now() >=
-                       checked_at + (is_announced ? announced_answer_lifetime : answer_lifetime);
-        }
-
-        clock::time_point checked_at = {};
-        bool is_announced = false;
-        bool has_missed = false; // perhaps, an announcement
-        bool is_forbidden = false;
-        bool is_checking = false; // for a delivery
-    };
-
-    strand strand_;
-    driver& driver_;
-    carrier& by_;
-    reporter& log_;
-    std::vector<queue_state> queues_;
-    wake_up stopped_;
-    bool is_stopped_ = false;
+    const service_context& context_;
+    queue_supervisor& supervisor_;
+    work_queue& queue_;
+    wake_up checked_;
+    std::optional<clock::time_point> read_at_;
+    std::string obstacle_; // why the last read has failed
+    bool has_failed_ = false;
+    bool is_wanted_ = false; // a check, by a task
+    bool is_checking_ = false;
+    bool is_announced_ = false;
+    bool is_forbidden_ = false;
+    bool borrows_channel_ = false; // the consumers use all that the broker allows
 };
 
 } // namespace taskwire::tools::worker

@@ -1,10 +1,9 @@
 #pragma once
 
-#include <broker/carrier.hpp>
-#include <broker/connection_watch.hpp>
-#include <io/wake_up.hpp>
 #include <worker/report/monitor.hpp>
 #include <worker/services/pause_watch.hpp>
+#include <worker/services/service.hpp>
+#include <worker/services/service_context.hpp>
 
 #include <cstddef>
 #include <deque>
@@ -12,49 +11,45 @@
 
 namespace taskwire::tools::worker {
 
-/// Answers the roll calls of a worker's queues. It uses only the control connection, so that a
-/// refusal, a limit or an alarm cannot affect the connection that holds the tasks.
+/// Answers the roll calls of one queue. It listens on the main connection, and publishes its
+/// answers on the control connection. It gives up when tasks need its queue or its channel.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
-class roll_call_responder {
+class roll_call_responder : public service {
   public:
-    roll_call_responder(const strand& executor, const driver& tasks, carrier& by,
-                        const connection_watch& connection, pause_watch& pauses,
-                        const monitor& reports, reporter& log);
+    /// `id` identifies the worker in its answers.
+    roll_call_responder(const service_context& context, pause_watch& pause, const monitor& reports,
+                        std::size_t queue, std::string id);
 
-    /// Returns when it listens or has failed to, but after a second at most.
-    asio::awaitable<void> start();
-    void on_reconnected();
-    /// Lets the event loop end, once the control connection is closed.
-    void stop();
+    asio::awaitable<void> run();
+    /// Returns when it listens or has failed to, but at `deadline` at the latest.
+    asio::awaitable<void> await_first_try(clock::time_point deadline);
+    /// Call it when the connection is lost. The client would restore this consumer with those of
+    /// the tasks, and a silent queue would hold that up.
+    void stop_listening();
+    /// Deletes its queue to make room for another. Returns false if it has none.
+    /// *Errors*: throws taskwire::error.
+    asio::awaitable<bool> give_up_queue();
 
   private:
-    struct queue_state {
-        wake_up next_try;
-        bool has_tried = false;
-        bool has_declared = false;
-        bool is_listening = false;
-        bool has_given_up = false;
-    };
+    asio::awaitable<void> listen();
+    asio::awaitable<void> answer(delivery question);
+    asio::awaitable<void> send_answers();
+    asio::awaitable<void> delete_if_unused();
+    bool may_listen() const;
+    void on_tried();
 
-    asio::awaitable<void> serve(std::size_t queue);
-    asio::awaitable<void> listen(std::size_t queue, planned_queue plan);
-    asio::awaitable<void> answer(std::size_t queue, delivery question);
-    asio::awaitable<void> delete_if_unused(std::size_t queue);
-    asio::awaitable<bool> free_a_queue();
-    void on_tried(std::size_t queue);
-
-    strand strand_;
-    const driver& driver_;
-    carrier& by_;
-    const connection_watch& connection_;
-    pause_watch& pauses_;
+    const service_context& context_;
+    pause_watch& pause_;
     const monitor& reports_;
-    reporter& log_;
+    const work_queue& queue_;
     std::string id_;
-    std::deque<queue_state> queues_;
+    consumer questions_;
+    std::deque<delivery> unanswered_; // send_answers() runs while there are any
     wake_up tried_;
-    bool is_stopped_ = false;
+    bool has_tried_ = false;
+    bool has_unused_queue_ = false; // it has declared the queue, but not consumed from it
+    bool has_given_up_ = false;
 };
 
 } // namespace taskwire::tools::worker

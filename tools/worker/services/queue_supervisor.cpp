@@ -1,11 +1,9 @@
-#include <worker/intake/queue_supervisor.hpp>
+#include <worker/services/queue_supervisor.hpp>
 
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
-#include <io/escalate.hpp>
 #include <worker/intake/queue_setup.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -33,21 +31,17 @@ advice advise_on_loss(const work_queue& queue, const error& fault) {
 
 } // namespace
 
-queue_supervisor::queue_supervisor(const strand& executor, const worker_options& options,
-                                   fetcher::connections over, work_queues& queues, driver& tasks,
-                                   connection_watch& connection, reporter& log,
+queue_supervisor::queue_supervisor(const service_context& context,
                                    std::function<void(const advice&)> on_fatal)
-    : strand_(executor),
-      options_(options),
-      over_(over),
-      queues_(queues),
-      driver_(tasks),
-      connection_(connection),
-      log_(log),
-      on_fatal_(std::move(on_fatal)) {
-    while (states_.size() < queues.size())
-        states_.push_back({wake_up(executor)});
-}
+    : service(context.executor),
+      options_(context.options),
+      over_(context.over),
+      queues_(context.queues),
+      driver_(context.intake),
+      connection_(context.outages),
+      log_(context.log),
+      on_fatal_(std::move(on_fatal)),
+      states_(queues_.size()) {}
 
 // --- at the start
 
@@ -73,15 +67,51 @@ asio::awaitable<void> queue_supervisor::try_open(std::size_t queue) {
 
 /// Returns why the queue cannot be used, if so.
 asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t queue) {
-    std::optional<scheduling::queue_traits>& traits = states_[queue].traits;
-    if (!traits) {
-        const setup_result result = co_await set_up(over_.tasks, queues_[queue], options_, log_);
+    queue_state& state = states_[queue];
+    if (!state.is_set_up) {
+        const setup_result result = co_await set_up(over_, queues_[queue], options_, log_);
         if (const auto* flaw = std::get_if<advice>(&result))
             co_return *flaw;
-        traits = std::get<scheduling::queue_traits>(result);
+        queues_[queue].traits = std::get<queue_inspection>(result).traits;
+        state.trait_obstacle = std::get<queue_inspection>(result).obstacle;
+        state.is_set_up = true;
+        if (depends_on_traits(options_))
+            warn_of_unknown_traits(queue);
     }
-    driver_.call(&scheduler::open_queue, queue, *traits);
+    state.reopen_at = scheduling::never;
+    driver_.call(&scheduler::open_queue, queue, queues_[queue].traits);
     co_return std::nullopt;
+}
+
+// --- traits
+
+asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
+    work_queue& of = queues_[queue];
+    if (of.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
+        depends_on_traits(options_))
+        co_return;
+    try {
+        const queue_inspection found = co_await inspect(over_, of, options_, true);
+        of.traits = found.traits;
+        states_[queue].trait_obstacle = found.obstacle;
+        if (!driver_.tasks().is_draining())
+            driver_.call(&scheduler::open_queue, queue, of.traits);
+    } catch (const error& fault) {
+        log_.detail(fmt::format("cannot read the properties of '{}': {}", of.name, fault.what()));
+    }
+}
+
+void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
+    const std::string& obstacle = states_[queue].trait_obstacle;
+    if (obstacle.empty())
+        return;
+    const bool fetches = queues_.size() > 1 || options_.batch_size;
+    log_.warning_once(fmt::format("cannot read the properties of queue '{}': {}; {}",
+                                  queues_[queue].name, obstacle,
+                                  fetches ? "if it has a single active consumer, is auto-delete or "
+                                            "expires, give it a worker of its own without --batch"
+                                          : "in case it is auto-delete or expires, the worker "
+                                            "keeps a consumer, which holds the next task"));
 }
 
 // --- trouble
@@ -100,9 +130,9 @@ void queue_supervisor::on_fetch_failed(std::size_t queue, const error& fault) {
     const bool is_only_queue = queues_.size() == 1;
     const bool needs_consumer = fault.code() == reply_code::resource_locked ||
                                 (is_only_queue && fault.code() == reply_code::access_refused);
-    if (auto& traits = states_[queue].traits; needs_consumer && traits) {
-        traits->has_single_active_consumer = true;
-        driver_.call(&scheduler::open_queue, queue, *traits);
+    if (needs_consumer && states_[queue].is_set_up) {
+        queues_[queue].traits.has_single_active_consumer = true;
+        driver_.call(&scheduler::open_queue, queue, queues_[queue].traits);
     } else if (!is_only_queue || !is_away(fault)) {
         on_failed(queue, fault);
     }
@@ -111,19 +141,24 @@ void queue_supervisor::on_fetch_failed(std::size_t queue, const error& fault) {
 void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     const bool was_draining = driver_.tasks().is_draining();
     driver_.call(is_deleted(fault) ? &scheduler::on_queue_deleted : &scheduler::close_queue, queue);
-    if (was_draining || is_stopped_)
+    if (was_draining || is_stopped())
         return;
     if (queues_.size() == 1)
         return on_fatal_(advise_on_loss(queues_[queue], fault));
     note(queue, fault);
-    if (!std::exchange(states_[queue].is_reopening, true))
-        asio::co_spawn(strand_, reopen(queue), escalate);
+    queue_state& state = states_[queue];
+    if (state.reopen_at != scheduling::never)
+        return;
+    if (clock::now() > state.failed_at + healthy_time)
+        state.pause.reset();
+    state.reopen_at = clock::now() + state.pause.next();
+    wake();
 }
 
 /// An unavailable queue is lost only when --reconnect has run out.
 void queue_supervisor::note(std::size_t queue, const error& fault) {
     if (!is_away(fault))
-        states_[queue].traits.reset(); // it may come back as another queue
+        states_[queue].is_set_up = false; // it may come back as another queue
     if (!is_away(fault) || !connection_.may_await_queue(fault, queues_[queue].name))
         lose(queue, advise_on_loss(queues_[queue], fault));
 }
@@ -140,46 +175,42 @@ void queue_supervisor::lose(std::size_t queue, advice reason) {
                                           queues_[queue].name));
 }
 
-asio::awaitable<void> queue_supervisor::reopen(std::size_t queue) {
-    queue_state& state = states_[queue];
-    if (std::chrono::steady_clock::now() > state.failed_at + healthy_time)
-        state.pause.reset();
-    for (bool is_open = false; !is_open && !is_stopped_;) {
-        state.failed_at = std::chrono::steady_clock::now();
-        co_await state.stopped.wait_for(state.pause.next());
-        if (!is_stopped_ && !driver_.tasks().is_draining() && connection_.is_connected())
-            is_open = co_await is_back(queue);
+asio::awaitable<void> queue_supervisor::run() {
+    while (!is_stopped()) {
+        const auto next = std::ranges::min_element(states_, {}, &queue_state::reopen_at);
+        if (clock::now() < next->reopen_at) {
+            co_await sleep_until(next->reopen_at);
+            continue;
+        }
+        if (!driver_.tasks().is_draining() && connection_.is_connected())
+            co_await try_reopen(static_cast<std::size_t>(next - states_.begin()));
+        next->failed_at = clock::now();
+        if (next->reopen_at != scheduling::never)
+            next->reopen_at = clock::now() + next->pause.next();
     }
-    state.is_reopening = false;
 }
 
-/// If so, it reopens the queue. It never creates a queue that somebody has deleted.
-asio::awaitable<bool> queue_supervisor::is_back(std::size_t queue) {
+/// It never creates a queue that somebody has deleted.
+asio::awaitable<void> queue_supervisor::try_reopen(std::size_t queue) {
     work_queue& of = queues_[queue];
     try {
-        co_await require_leader(over_.control, of.name);
-        if (is_stopped_)
-            co_return false;
+        const side_channel on = co_await over_.open_side_channel(request_risk::without_leader);
+        co_await require_leader(on, of.name);
+        if (is_stopped())
+            co_return;
         std::optional<advice> flaw = co_await prepare(queue);
         if (flaw) {
             lose(queue, *std::move(flaw));
-            co_return false;
+            co_return;
         }
     } catch (const error& fault) {
-        if (!is_stopped_ && (is_away(fault) || is_channel_error(fault)))
+        if (!is_stopped() && (is_away(fault) || is_channel_error(fault)))
             note(queue, fault);
-        co_return false;
+        co_return;
     }
     if (std::exchange(of.loss, std::nullopt) && !connection_.awaits_queue(of.name))
         log_.info(fmt::format("queue '{}' is back", of.name));
     connection_.on_queue_back(of.name);
-    co_return true;
-}
-
-void queue_supervisor::stop() {
-    is_stopped_ = true;
-    for (queue_state& each : states_)
-        each.stopped.now();
 }
 
 std::optional<exit_code> queue_supervisor::lost_queue_status() const {

@@ -1,13 +1,14 @@
 #pragma once
 
-#include <broker/connection_watch.hpp>
-#include <io/wake_up.hpp>
-#include <worker/driver.hpp>
+#include <worker/services/service.hpp>
+#include <worker/services/service_context.hpp>
 
+#include <chrono>
 #include <cstddef>
-#include <deque>
 #include <functional>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace taskwire::tools::worker {
 
@@ -16,54 +17,53 @@ namespace taskwire::tools::worker {
 /// when none is left.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
-class queue_supervisor {
+class queue_supervisor : public service {
   public:
     /// `on_fatal`: the worker cannot go on.
-    queue_supervisor(const strand& executor, const worker_options& options,
-                     fetcher::connections over, work_queues& queues, driver& tasks,
-                     connection_watch& connection, reporter& log,
-                     std::function<void(const advice&)> on_fatal);
+    queue_supervisor(const service_context& context, std::function<void(const advice&)> on_fatal);
 
     /// Sets a queue up at the worker's start, and opens it for the scheduler.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<void> open(std::size_t queue);
+
+    asio::awaitable<void> run();
+
+    /// Reads the traits that a plain worker has not needed so far. Without them the scheduler keeps
+    /// a consumer, because the broker may delete a queue that has none.
+    asio::awaitable<void> complete_traits(std::size_t queue);
+    void warn_of_unknown_traits(std::size_t queue);
 
     void on_unavailable(std::size_t queue, const error& refusal);
     void on_fetch_failed(std::size_t queue, const error& fault);
     /// The queue is missing, unavailable or forbidden.
     void on_failed(std::size_t queue, const error& fault);
 
-    /// Lets the event loop end.
-    void stop();
     /// The exit status for a queue that is still lost; empty if there is none.
     std::optional<exit_code> lost_queue_status() const;
 
   private:
     struct queue_state {
-        wake_up stopped;
         scheduling::backoff pause{std::chrono::seconds{1}, std::chrono::seconds{10}};
-        std::chrono::steady_clock::time_point failed_at = {};
-        std::optional<scheduling::queue_traits> traits = {}; // empty until it is set up
-        bool is_reopening = false;
+        clock::time_point failed_at = {};
+        clock::time_point reopen_at = scheduling::never; // `never` while it is open
+        std::string trait_obstacle = {};                 // see queue_inspection
+        bool is_set_up = false;
     };
 
     asio::awaitable<void> try_open(std::size_t queue);
     asio::awaitable<std::optional<advice>> prepare(std::size_t queue);
-    asio::awaitable<void> reopen(std::size_t queue);
-    asio::awaitable<bool> is_back(std::size_t queue);
+    asio::awaitable<void> try_reopen(std::size_t queue);
     void note(std::size_t queue, const error& fault);
     void lose(std::size_t queue, advice reason);
 
-    strand strand_;
     const worker_options& options_;
-    fetcher::connections over_;
+    connections& over_;
     work_queues& queues_;
     driver& driver_;
     connection_watch& connection_;
     reporter& log_;
     std::function<void(const advice&)> on_fatal_;
-    std::deque<queue_state> states_;
-    bool is_stopped_ = false;
+    std::vector<queue_state> states_;
 };
 
 } // namespace taskwire::tools::worker

@@ -1,0 +1,77 @@
+"""A proxy in front of a real broker, which makes chosen AMQP requests hang or fail."""
+import contextlib
+import socket
+import struct
+import threading
+import urllib.parse
+
+from scripted_broker import ACK, CHANNEL_CLOSE, method
+
+
+class MethodProxy:
+    def __init__(self, url):
+        broker = urllib.parse.urlsplit(url)
+        self.broker = (broker.hostname, broker.port)
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.url = url.replace(f":{broker.port}", f":{self.listener.getsockname()[1]}")
+        self.fault = None
+        self.was_hit = threading.Event()
+        self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
+        self.connections = set()
+        self.refusals = []  # the broker logs each as an error
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def disturb(self, which, name, hangs):
+        """Affects the methods `which` whose arguments contain `name`."""
+        self.fault = (which, name.encode(), hangs)
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                client = self.listener.accept()[0]
+                self.connections.add(client)
+                threading.Thread(target=self.serve, args=(client,), daemon=True).start()
+
+    def serve(self, client):
+        with contextlib.suppress(OSError), client, socket.create_connection(self.broker) as broker:
+            for each in (client, broker):
+                each.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            broker.sendall(client.recv(8, socket.MSG_WAITALL))
+            threading.Thread(target=self.pass_answers, args=(broker, client), daemon=True).start()
+            self.pass_requests(client, broker)
+            broker.shutdown(socket.SHUT_RDWR)
+        self.connections.remove(client)
+
+    def pass_requests(self, client, broker):
+        hanging = set()
+        for channel, which, frame in frames_of(client):
+            if which == CHANNEL_CLOSE and channel in hanging:
+                self.has_timed_out.set()
+            fault = self.fault
+            if fault and which == fault[0] and fault[1] in frame:
+                self.was_hit.set()
+                if fault[2]:
+                    hanging.add(channel)
+                    continue
+                frame = method(channel, ACK, struct.pack(">QB", 1 << 40, 0))  # the broker refuses this tag
+            broker.sendall(frame)
+
+    def pass_answers(self, broker, client):
+        with contextlib.suppress(OSError):
+            for _, which, frame in frames_of(broker):
+                if which == CHANNEL_CLOSE:
+                    self.refusals.append(frame[14:14 + frame[13]].decode(errors="replace"))
+                client.sendall(frame)
+            client.shutdown(socket.SHUT_RDWR)
+
+    def stop(self):
+        self.listener.close()
+
+
+def frames_of(peer):
+    """Yields the channel, the method if it has one, and the bytes of each frame."""
+    with contextlib.suppress(OSError), peer.makefile("rb") as source:
+        while len(head := source.read(7)) == 7:
+            kind, channel, size = struct.unpack(">BHI", head)
+            rest = source.read(size + 1)
+            yield channel, struct.unpack(">HH", rest[:4]) if kind == 1 else None, head + rest

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <broker/carrier.hpp>
+
+#include <taskwire/channel.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools {
+
+/// True if the broker may close the connection instead of refusing a request about `name`, with a
+/// text that has `other_size` bytes besides that name and the vhost. RabbitMQ 4 cuts the text at
+/// 255 characters instead of bytes, and then cannot encode it.
+/// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
+bool refusal_may_overflow(std::string_view name, const connect_options& to, std::size_t other_size);
+
+/// A channel for questions about queues and exchanges: one of its own, which ends at the first
+/// refusal, or the one that a carrier shares with its copies.
+/// *Lifetimes*: copies share the channel; the carrier is borrowed.
+/// *Errors*: throws taskwire::error.
+class side_channel {
+  public:
+    side_channel(carrier& shared) : carrier_(&shared) {}
+    /// `user_token`: see carrier::open_channel; null if the channel is on another connection.
+    side_channel(carrier& by, channel own, std::shared_ptr<const void> user_token = {})
+        : carrier_(&by), own_(std::move(own)), user_token_(std::move(user_token)) {}
+
+    asio::awaitable<reply<spec::queue::declare>> request(spec::queue::declare method) const;
+    asio::awaitable<reply<spec::exchange::declare>> request(spec::exchange::declare method) const;
+    asio::awaitable<reply<spec::queue::delete_>> request(spec::queue::delete_ method) const;
+    /// Counts the ready messages with a basic.get, which goes through the leader's log. Without a
+    /// leader there is no answer, or the broker closes the connection with 541. A message that it
+    /// brings is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
+    asio::awaitable<std::uint32_t> count_by_leader(std::string queue) const;
+
+    const connect_options& broker() const { return carrier_->broker(); }
+
+  private:
+    template <class Method>
+    asio::awaitable<reply<Method>> send(Method method, std::string_view looked_up) const;
+
+    carrier* carrier_;
+    channel own_;
+    std::shared_ptr<const void> user_token_;
+};
+
+} // namespace taskwire::tools

@@ -1,0 +1,183 @@
+#include <worker/services/empty_check.hpp>
+
+#include <cli/shell_word.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::chrono::milliseconds blockage_check_interval{250};
+
+advice advise_on_check(const work_queue& queue, const error& refusal) {
+    return {"cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
+            fmt::format("to print the required permissions: taskwire topology --print ctl {}",
+                        shell_operands({queue.name})),
+            exit_code::no_permission};
+}
+
+} // namespace
+
+empty_check::empty_check(const service_context& context, queue_supervisor& supervisor)
+    : service(context.executor),
+      context_(context),
+      supervisor_(supervisor),
+      expected_(context.queues.size()) {}
+
+// --- retries that the broker holds back
+
+void empty_check::on_retried(const scheduling::task_event& retried) {
+    expected_[retried.queue.value_or(0)].add(retried.task_id, retried.count,
+                                             clock::now() + retried.time);
+    if (!std::exchange(is_watching_, true))
+        wake();
+}
+
+void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& task) {
+    if (task.identity.attempt > 1)
+        expected_[queue].on_delivery(task.id, task.identity.attempt);
+}
+
+asio::awaitable<void> empty_check::run() {
+    while (!is_stopped()) {
+        for (const work_queue& each : context_.queues) {
+            const auto now = clock::now();
+            if (now < expected_[each.number].watch_from(now))
+                continue;
+            const bool holds_back = co_await is_blocked(each);
+            if (holds_back)
+                expected_[each.number].on_blocked(now);
+        }
+        auto next = clock::time_point::max();
+        for (const expected_retries& each : expected_)
+            next = std::min(next, each.watch_from(clock::now()));
+        is_watching_ = next <= clock::now();
+        co_await sleep_until(is_watching_ ? clock::now() + blockage_check_interval : next);
+    }
+}
+
+/// A retry may still get into a full queue, and then reach another consumer. So only a queue's sole
+/// consumer can tell that it is missing. AMQP does not show the length limit of a policy.
+asio::awaitable<bool> empty_check::is_blocked(const work_queue& queue) {
+    if (queue.loss || context_.outages.awaits_queue(queue.name))
+        co_return true;
+    try {
+        const queue_counts counts = co_await context_.counter.read(queue.name);
+        if (counts.ready == 0 || counts.consumers > context_.intake.consumer_count(queue.number))
+            co_return false;
+        co_await supervisor_.complete_traits(queue.number);
+        co_return counts.ready >= queue.traits.length_max.value_or(scheduling::unlimited);
+    } catch (const error& fault) {
+        co_return is_away(fault);
+    }
+}
+
+asio::awaitable<bool> empty_check::are_retries_back(const work_queue& queue) {
+    expected_retries& expected = expected_[queue.number];
+    const std::size_t count = expected.held_back_count();
+    if (count == 0)
+        co_return true;
+    const queue_counts counts = co_await context_.counter.read(queue.name);
+    if (counts.consumers > context_.intake.consumer_count(queue.number)) // they may have got them
+        co_return true;
+    const std::string which =
+        count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
+    if (expected.give_up(clock::now()) > 0) {
+        context_.log.error(
+            fmt::format("{} due for a retry, but did not return to the queue", which),
+            "to check the queues: rabbitmqctl list_queues name messages");
+        has_lost_tasks_ = true;
+        co_return true;
+    }
+    context_.log.warning_once(
+        fmt::format("waiting: {} due for a retry, but '{}' was full or unavailable; the broker "
+                    "tries again every three minutes",
+                    which, queue.name));
+    co_return false;
+}
+
+void empty_check::report_unseen_retries() const {
+    for (const work_queue& each : context_.queues) {
+        if (const std::size_t count = expected_[each.number].count(); count > 0) {
+            context_.log.info(fmt::format("{} of '{}' did not come back to this worker; that is "
+                                          "normal if the queue has other "
+                                          "workers, and otherwise a policy may limit its length",
+                                          count == 1 ? "1 retry" : fmt::format("{} retries", count),
+                                          each.name));
+        }
+    }
+}
+
+// --- whether tasks are left
+
+/// A task moves from a retry queue to its work queue, so the work queues are checked after those.
+/// They are also checked first: while one has tasks, the retry queues do not matter.
+asio::awaitable<empty_check::finding> empty_check::check() {
+    enum class step { work_queue, retry_queues, proof, held_back };
+    finding result;
+    for (const step next : {step::work_queue, step::retry_queues, step::proof, step::held_back}) {
+        for (work_queue& each : context_.queues) {
+            if (each.loss)
+                continue;
+            bool is_empty = false;
+            try {
+                if (next == step::retry_queues)
+                    is_empty = co_await are_retry_queues_empty(each);
+                else if (next == step::held_back)
+                    is_empty = co_await are_retries_back(each);
+                else
+                    is_empty = co_await is_queue_empty(each, next == step::proof);
+            } catch (const error& fault) { // consumers and fetchers report their own errors
+                if (fault.code() == reply_code::access_refused)
+                    result.refusal = advise_on_check(each, fault);
+            }
+            if (!is_empty)
+                co_return result;
+        }
+    }
+    result.is_empty = true;
+    co_return result;
+}
+
+/// If the consumers have all channels that the user may open, they lend one: they are idle.
+asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
+    bool are_empty = co_await queue.retries.are_empty();
+    if (context_.over.control().lacks_channel()) {
+        const std::function<asio::awaitable<void>()> use = [&]() -> asio::awaitable<void> {
+            are_empty = co_await queue.retries.are_empty();
+        };
+        co_await context_.intake.lend_channel(use);
+    }
+    co_return are_empty;
+}
+
+/// A consumer's own channel answers after the deliveries that are on their way to it. Without a
+/// consumer, only the leader's answer to a basic.get is proof.
+asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool needs_proof) {
+    if (context_.tasks.is_handing_back() || context_.outages.awaits_queue(queue.name) ||
+        context_.intake.is_lending())
+        co_return false;
+    const std::vector<const queue_consumer*> consumers = context_.intake.consumers(queue.number);
+    for (const queue_consumer* each : consumers) {
+        if (!each->is_open()) // it may have returned a task to the queue
+            co_return false;
+        const bool is_empty = co_await each->is_queue_empty();
+        if (!is_empty)
+            co_return false;
+    }
+    if (!consumers.empty())
+        co_return true;
+    if (!needs_proof) {
+        const queue_counts counts = co_await context_.counter.read(queue.name);
+        co_return counts.ready == 0;
+    }
+    const queue_answer answer = co_await context_.counter.survey(queue.name);
+    const auto* counts = std::get_if<queue_counts>(&answer);
+    co_return counts != nullptr && counts->ready == 0;
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <broker/queues.hpp>
+#include <worker/connections.hpp>
+
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Reads the counts of queues for all services.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+/// *Errors*: throws taskwire::error.
+class queue_counter {
+  public:
+    explicit queue_counter(connections& over);
+
+    /// Opens a channel for read() on the main connection, if that is allowed now.
+    asio::awaitable<void> prepare();
+    /// For frequent reads of a work queue. A zero may mean that the queue has no leader.
+    asio::awaitable<queue_counts> read(std::string queue);
+    /// False if read() may have to wait for an alarm or for a copy.
+    bool has_own_channel() const { return channel_ && !channel_.reason(); }
+
+    /// See tools::survey.
+    asio::awaitable<queue_answer> survey(std::string queue);
+    /// Counts with a basic.get, which also restarts the timer of an `expires` policy.
+    asio::awaitable<void> renew(std::string queue);
+    asio::awaitable<broker_version> version();
+
+  private:
+    connections& over_;
+    channel channel_;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,79 @@
+#pragma once
+
+#include <broker/connection_watch.hpp>
+#include <console/reporter.hpp>
+#include <worker/services/queue_counter.hpp>
+#include <worker/services/service.hpp>
+#include <worker/services/waiting_tasks.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Watches the retry queues and the failed queue of one work queue. It reports tasks that vanish
+/// from them or stay for too long, and keeps the retry queues from expiring.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class retry_monitor : public service {
+  public:
+    /// `policy`: the command that sets a policy under which no task is lost.
+    retry_monitor(const strand& executor, queue_counter& counter, const connection_watch& outages,
+                  reporter& log, const queue_choice& queue,
+                  const std::vector<std::chrono::milliseconds>& delays, std::string policy);
+
+    asio::awaitable<void> run();
+    /// Asks only about queues that were seen or used, because the broker logs a missing one as an
+    /// error.
+    asio::awaitable<void> check();
+
+    /// That retry queue has confirmed a task of this worker, which waits for `at_least` so long.
+    void on_retry(const std::string& name, std::chrono::milliseconds at_least);
+    /// That retry queue has been deleted.
+    void on_missing(const std::string& name);
+    /// A task of this worker is in the failed queue.
+    void on_kept() { kept_.add(); }
+
+    /// True if no task waits in a retry queue or is on its way back: for a moment the broker shows
+    /// such a task in neither queue. *Errors*: throws taskwire::error.
+    asio::awaitable<bool> are_empty();
+    /// True if tasks of this worker have vanished while they waited.
+    bool has_lost_tasks() const { return has_lost_tasks_; }
+
+  private:
+    enum class existence { unknown, missing, present };
+    struct retry_queue {
+        std::chrono::milliseconds time;
+        retry_priority priority;
+        std::string name;
+        rung_watch watch;
+        waiting_tasks own = {};
+        existence state = existence::unknown;
+        std::optional<clock::time_point> renewed_at = {};
+        int failure_count = 0; // of consecutive checks
+    };
+
+    clock::time_point next_check_at() const;
+    asio::awaitable<bool> is_empty(retry_queue& which);
+    asio::awaitable<void> renew(retry_queue& which, bool has_tasks);
+    void lose_all(retry_queue& which);
+    asio::awaitable<void> check_failed_queue();
+
+    queue_counter& counter_;
+    const connection_watch& outages_;
+    reporter& log_;
+    std::vector<retry_queue> queues_;
+    std::string failed_queue_;
+    std::string policy_;
+    kept_tasks kept_;
+    clock::time_point check_at_ = {};
+    clock::time_point moving_until_ = {};
+    bool has_lost_tasks_ = false;
+    bool is_forbidden_ = false; // to check at all
+    bool may_renew_ = true;
+};
+
+} // namespace taskwire::tools::worker
