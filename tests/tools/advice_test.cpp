@@ -108,6 +108,21 @@ TEST_CASE("limits") {
               .problem == "node 'rabbit@b' allows no more than 9 channels");
 }
 
+TEST_CASE("a channel limit is recognized with and without parentheses") {
+    const auto refusal = [](const std::string& text) {
+        return taskwire::error(taskwire::detail::failure_with(reply_code::not_allowed, text));
+    };
+    for (const std::string limit : {"(2)", "2"}) {
+        const std::string text = "NOT_ALLOWED - number of channels opened for user 'app' has "
+                                 "reached the maximum allowed user limit of " +
+                                 limit;
+        CHECK(of(reply_code::not_allowed, text).problem ==
+              "user 'app' may open no more than 2 channels");
+        CHECK(is_channel_limit(refusal(text)));
+    }
+    CHECK_FALSE(is_channel_limit(refusal("NOT_ALLOWED - user connection limit (2) is reached")));
+}
+
 TEST_CASE("permissions") {
     using taskwire::spec::queue::declare;
     const std::string queue = "access to queue 'q' in vhost 'nov' refused for user 'app'";
