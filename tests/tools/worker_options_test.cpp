@@ -280,6 +280,9 @@ TEST_SUITE("the supply of tasks") {
     TEST_CASE("--queue and its variable take a list") {
         CHECK(queue_names({"--queue", "a, b", "--queue", "c"}) == words{"a", "b", "c"});
         CHECK(complaint({"--queue", "a,"}) == "--queue must not be empty");
+        CHECK(complaint({"--queue", "x,4"}) ==
+              "--queue x,4: write x:4 for a weight, or x,4:1 for a queue named 4");
+        CHECK(queue_names({"--queue", "x,4:1", "--queue", "1,2"}) == words{"x", "4", "1", "2"});
         CHECK(complaint({"--queue", "a,a"}) == "--queue a is given twice");
         const scoped_environment list("TASKWIRE_QUEUE", "a:2,b:1");
         CHECK(queue_names({}) == words{"a", "b"});

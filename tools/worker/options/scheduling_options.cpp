@@ -81,7 +81,6 @@ queue_choice parse_queue(const std::string& text) {
 
 /// Adds one item of --queue; returns its weight.
 std::uint32_t add_queue(const std::string& text, worker_options& out) {
-    refuse_url(text);
     const queue_choice next = parse_queue(text);
     if (const std::string fault = fault_of_name(next.name); !fault.empty())
         throw usage_error("--queue " + fault);
@@ -90,6 +89,21 @@ std::uint32_t add_queue(const std::string& text, worker_options& out) {
     if (out.is_strict && next.weight > 1)
         throw usage_error("--strict uses the order of the queues; remove their weights");
     return out.queues.emplace_back(next).weight;
+}
+
+/// Sidekiq writes a weight as `mails,4`. A list of numbers alone, such as `1,2`, names queues.
+void refuse_weight_after_comma(const std::vector<std::string>& items) {
+    const auto is_number = [](const std::string& text) {
+        return !text.empty() && text.find_first_not_of(decimal_digits) == std::string::npos;
+    };
+    for (std::size_t at = 1; at < items.size(); ++at) {
+        if (is_number(items[at]) && !is_number(items[at - 1])) {
+            throw usage_error(fmt::format("--queue {0},{1}: write {2}:{1} for a weight, or "
+                                          "{0},{1}:1 for a queue named {1}",
+                                          items[at - 1], items[at],
+                                          parse_queue(items[at - 1]).name));
+        }
+    }
 }
 
 void check_batch(const worker_options& options) {
@@ -160,9 +174,13 @@ void read_operands(const std::vector<std::string>& arguments, const command_line
             "QUEUE conflicts with the queues in $TASKWIRE_QUEUE or --config; remove one of them");
     }
     std::size_t weight = 0;
-    for (const std::string& list : raw.queues)
-        for (const std::string& each : split_queue_list(list))
+    for (const std::string& list : raw.queues) {
+        const std::vector<std::string> items = split_queue_list(list);
+        std::ranges::for_each(items, refuse_url); // other messages would show its password
+        refuse_weight_after_comma(items);
+        for (const std::string& each : items)
             weight += add_queue(each, out);
+    }
     if (!line.given.contains("--jobs") && !out.is_strict)
         out.jobs = weight;
 }
