@@ -36,6 +36,8 @@ std::vector<std::string> child_environment(const char* const* inherited,
     std::unordered_set<std::string_view> replaced;
     for (const std::string& addition : additions)
         replaced.insert(name_of(addition));
+    if (replaced.contains("TRACEPARENT"))
+        replaced.insert("TRACESTATE"); // ours belongs to another trace
     std::vector<std::string> variables;
     for (; *inherited != nullptr; ++inherited) {
         const std::string_view name = name_of(*inherited);

@@ -3,6 +3,8 @@
 #include <broker/file_name.hpp>
 #include <task_format/headers.hpp>
 
+#include <taskwire/trace_context.hpp>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -94,6 +96,16 @@ std::vector<scalar_header> scalar_headers_of(const task_info& task) {
     return result;
 }
 
+void add_trace_variables(variable_list& list, const std::vector<scalar_header>& headers) {
+    const auto parent = std::ranges::find(headers, trace_parent_header, &scalar_header::name);
+    if (parent == headers.end() || !trace_context::parse(parent->value))
+        return;
+    list.add("TRACEPARENT", parent->value);
+    const auto state = std::ranges::find(headers, trace_state_header, &scalar_header::name);
+    if (state != headers.end())
+        list.add("TRACESTATE", state->value);
+}
+
 void add_headers(variable_list& list, const task_info& task,
                  const std::function<void(std::string_view)>& warn) {
     struct claim {
@@ -118,12 +130,10 @@ void add_headers(variable_list& list, const task_info& task,
                              hex_variable(each.name)));
         }
     }
-    for (const scalar_header& each : headers) {
+    for (const scalar_header& each : headers)
         if (!is_ascii(each.name) || claims.at(each.variable).is_shared)
             list.add(hex_variable(each.name), each.value);
-        if (each.name == trace_parent_header || each.name == trace_state_header)
-            list.add(each.name == trace_parent_header ? "TRACEPARENT" : "TRACESTATE", each.value);
-    }
+    add_trace_variables(list, headers);
 }
 
 } // namespace

@@ -19,7 +19,7 @@ std::string variable_name(std::string_view prefix, std::string_view text);
 /// That name can stand for several headers, and then belongs to the first. So each header whose
 /// name collides, or is not ASCII, also has TASK_H_0x<the name's bytes in hex>. `warn` is called
 /// with a message about the first collision.
-/// TRACEPARENT and TRACESTATE are set from the task's headers of those names.
+/// TRACEPARENT and TRACESTATE are set from the task's headers of those names, if they are valid.
 /// *Units*: TASK_TIMEOUT in seconds, with a fraction if it needs one; TASK_TIMESTAMP since 1970.
 std::vector<std::string> task_environment(const task_info& task,
                                           const std::function<void(std::string_view)>& warn = {});
