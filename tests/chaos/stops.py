@@ -26,6 +26,7 @@ import pika
 from chaos_support import LONG
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools"))
+import signals  # noqa: E402
 from worker_support import PATIENCE_S, Gate, until  # noqa: E402
 
 SLOTS = 4
@@ -70,7 +71,7 @@ class Stops:
         if in_order:
             process.send_signal(signal.SIGTERM)
             process.stderr.readline()
-            process.send_signal(signal.SIGTERM)
+            signals.send_another(process, signal.SIGTERM)
         else:
             process.send_signal(signal.SIGKILL)
         _, err = process.communicate(timeout=PATIENCE_S)

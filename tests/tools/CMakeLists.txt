@@ -14,8 +14,8 @@ taskwire_add_room_test(units
     duration_test.cpp number_test.cpp size_test.cpp time_point_test.cpp)
 taskwire_add_room_test(process
     answer_scanner_test.cpp child_ending_test.cpp child_output_test.cpp child_test.cpp
-    environment_test.cpp interpreter_test.cpp line_merger_test.cpp output_tail_test.cpp
-    spawn_test.cpp)
+    end_signals_test.cpp environment_test.cpp interpreter_test.cpp line_merger_test.cpp
+    output_tail_test.cpp spawn_test.cpp)
 taskwire_add_room_test(console
     duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
     redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)

@@ -108,7 +108,7 @@ class FaultsTest(unittest.TestCase):
         try:
             running.process.send_signal(signal.SIGTERM)
             running.says("waiting for 10 tasks to be confirmed; a second signal exits immediately")
-            running.process.send_signal(signal.SIGINT)
+            signals.send_another(running.process, signal.SIGINT)
             code, last = running.end()
         finally:
             os.kill(self.node, signal.SIGCONT)

@@ -134,9 +134,11 @@ TEST_SUITE("the stop watchdog") {
         CHECK(run_stuck_process({.cleanup_time = 100ms}, stop).exit_status == 75);
     }
 
-    TEST_CASE("leaves a process alone that waits for a command after the first signal") {
+    TEST_CASE(
+        "leaves a process alone that waits for a command after one signal and its duplicate") {
         const auto stop = [](stop_watchdog& watchdog) {
             watchdog.on_command_start();
+            std::raise(SIGTERM);
             std::raise(SIGTERM);
             ::usleep(500'000); // five times the limit
             ::_exit(0);

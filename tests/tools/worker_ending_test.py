@@ -14,6 +14,7 @@ import unittest
 
 import pika
 
+import signals
 import worker_support
 from terminal import needs_terminal, shown_on
 from worker_support import Gate, WorkerCase
@@ -43,11 +44,19 @@ class Signals(WorkerCase):
                 self.until_count(1)
                 self.channel.queue_purge(self.queue)
 
+    def test_signals_that_arrive_together_count_as_one(self):
+        process = self.begin()
+        for number in (signal.SIGSTOP, signal.SIGTERM, signal.SIGHUP, signal.SIGCONT):
+            process.send_signal(number)
+        self.hear(process, "shutting down")
+        self.gate.let_go()
+        self.assertIn("1 ok, 0 failed, 0 returned", self.finish(process, expect=0)[1])
+
     def test_the_second_hands_the_task_back(self):
         process = self.begin()
         process.send_signal(signal.SIGINT)
         process.stderr.readline()
-        process.send_signal(signal.SIGINT)
+        signals.send_another(process, signal.SIGINT)
         _, err = self.finish(process, expect=130)
         self.assertIn("INT: terminating 1 task (", err)
         self.assertIn("0 ok, 0 failed, 1 returned", err)
@@ -63,7 +72,7 @@ class Signals(WorkerCase):
         process = self.start(self.queue, "--shell", gate.shell())
         gate.await_begun()
         for _ in range(2):
-            process.send_signal(signal.SIGTERM)
+            signals.send_another(process, signal.SIGTERM)
             process.stderr.readline()
         self.finish(process, expect=143)
         method, properties, _ = self.take()
@@ -78,7 +87,7 @@ class Signals(WorkerCase):
         process = self.begin("--kill-after", "100ms", prefix="trap '' TERM; ")
         process.send_signal(signal.SIGTERM)
         process.stderr.readline()
-        process.send_signal(signal.SIGTERM)
+        signals.send_another(process, signal.SIGTERM)
         _, err = self.finish(process, expect=143)
         self.assertIn("0 ok, 0 failed, 1 returned", err)
         self.until_count(2)
@@ -86,7 +95,7 @@ class Signals(WorkerCase):
     def test_the_third_ends_at_once(self):
         process = self.begin()
         for _ in range(2):
-            process.send_signal(signal.SIGTERM)
+            signals.send_another(process, signal.SIGTERM)
             process.stderr.readline()
         self.finish(process, expect=143)
         self.channel.queue_purge(self.queue)
@@ -95,9 +104,9 @@ class Signals(WorkerCase):
                               f"trap '' TERM; {self.gate.shell()}")
         self.gate.await_begun()
         for _ in range(2):
-            stubborn.send_signal(signal.SIGTERM)
+            signals.send_another(stubborn, signal.SIGTERM)
             stubborn.stderr.readline()
-        stubborn.send_signal(signal.SIGTERM)
+        signals.send_another(stubborn, signal.SIGTERM)
         self.finish(stubborn, expect=143)
         self.until_count(1)
 

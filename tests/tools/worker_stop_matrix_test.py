@@ -18,6 +18,7 @@ import threading
 import time
 import typing
 
+import signals
 import worker_support
 from unread import unread
 from worker_support import Gate, WorkerCase, until
@@ -225,8 +226,8 @@ class Watchdog(WorkerCase):
         process = self.start("--log-format", "json", self.queue, "--shell", "sleep 1000 & echo $!; wait")
         grandchild = int(process.stdout.readline())
         self.freeze_event_loop(process)
-        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):  # equal ones could merge
-            process.send_signal(number)
+        for _ in range(6):  # three must count, and it shows no sign of having seen one
+            signals.send_another(process, signal.SIGTERM)
         _, err = self.finish(process, expect=75)
         self.assertIn("this is a bug", json.loads(err.splitlines()[-1])["remedy"])
         self.until_count(1)

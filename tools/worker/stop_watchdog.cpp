@@ -2,14 +2,13 @@
 
 #include <cli/exit_code.hpp>
 #include <io/descriptor.hpp>
+#include <io/end_signals.hpp>
 
 #include <poll.h>
 #include <semaphore.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
-#include <csignal>
 #include <ctime>
 #include <system_error>
 
@@ -23,27 +22,6 @@ constexpr unsigned exit_alarm_s = 3;
 
 // Shared with the signal handler.
 sem_t watchdog_wakeup;
-std::atomic<int> stop_signal_count = 0;
-std::array<void (*)(int), NSIG> chained_handlers{};
-
-void count_stop_signal(int number) {
-    const int saved_errno = errno;
-    ++stop_signal_count;
-    ::sem_post(&watchdog_wakeup);
-    errno = saved_errno;
-    chained_handlers[static_cast<std::size_t>(number)](number);
-}
-
-/// Leaves a signal alone that has no handler, such as HUP under nohup.
-void chain_handler(int number) {
-    struct sigaction action{};
-    ::sigaction(number, nullptr, &action);
-    if (action.sa_handler == SIG_IGN || action.sa_handler == SIG_DFL)
-        return;
-    chained_handlers[static_cast<std::size_t>(number)] = action.sa_handler;
-    action.sa_handler = count_stop_signal;
-    ::sigaction(number, &action, nullptr);
-}
 
 /// Returns false if it was woken before that time.
 bool sleep_until(std::chrono::steady_clock::time_point when) {
@@ -67,8 +45,7 @@ stop_watchdog::~stop_watchdog() {
 /// Not a std::thread, for which malloc would set up another arena at every start of the worker.
 void stop_watchdog::start() {
     ::sem_init(&watchdog_wakeup, 0, 0);
-    for (const int number : {SIGINT, SIGTERM, SIGHUP})
-        chain_handler(number);
+    observe_end_requests([] { ::sem_post(&watchdog_wakeup); });
     if (limits_.max_time)
         max_time_at_ = clock::now() + *limits_.max_time;
     const auto run = [](void* self) -> void* {
@@ -88,7 +65,8 @@ void stop_watchdog::on_abort() {
 /// It counts ticks instead of reading the clock: a worker that was suspended during its stop must
 /// get the rest of its time.
 void stop_watchdog::watch() const {
-    while (!is_cancelled_ && !is_aborted_ && stop_signal_count == 0 && clock::now() < max_time_at_)
+    while (!is_cancelled_ && !is_aborted_ && end_request_count() == 0 &&
+           clock::now() < max_time_at_)
         sleep_until(max_time_at_);
     stop_timer timer(limits_);
     while (!is_cancelled_) {
@@ -96,7 +74,7 @@ void stop_watchdog::watch() const {
             exit_process();
         if (sleep_until(clock::now() + watchdog_tick))
             timer.advance(watchdog_tick,
-                          {stop_signal_count, is_aborted_, running_commands_, stdout_bytes_});
+                          {end_request_count(), is_aborted_, running_commands_, stdout_bytes_});
     }
 }
 
