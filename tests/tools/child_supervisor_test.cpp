@@ -13,11 +13,13 @@ namespace {
 
 /// A supervisor with a child, whose actions the test reads as words.
 struct supervised {
-    explicit supervised(std::optional<std::uint64_t> task_count_max = {})
+    explicit supervised(std::optional<std::uint64_t> task_count_max = {},
+                        std::chrono::milliseconds start_allowance = {})
         : child({.timeout = 5s,
                  .start_timeout = 60s,
                  .exit_timeout = 10s,
-                 .task_count_max = task_count_max}) {
+                 .task_count_max = task_count_max,
+                 .start_allowance = start_allowance}) {
         REQUIRE(call(&child_supervisor::open) == "spawn");
     }
 
@@ -120,6 +122,55 @@ TEST_CASE("failed starts back off, and end the worker sooner if no child has eve
     }
     CHECK_FALSE(slot.failed_start.restart_in);
     CHECK(slot.child.deadline() == never);
+}
+
+TEST_CASE("the start allowance postpones the timeout until the child's first answer") {
+    supervised slot({}, 60s);
+    slot.start();
+    auto limit = 5s;
+    SUBCASE("before it") {
+        limit = 64s;
+    }
+    SUBCASE("after it") {
+        slot.answer();
+        slot.start();
+    }
+    slot.read_after(1s);
+    CHECK(slot.after(limit - 1ms) == "check_deadlock");
+    CHECK(slot.after(1ms) == "terminate");
+}
+
+TEST_CASE("a child that has exited does not time out while its processes are ending") {
+    supervised slot;
+    slot.start();
+    slot.read_after(10ms);
+    slot.call(&child_supervisor::on_output_closed);
+    slot.call(&child_supervisor::on_exiting);
+    CHECK(slot.after(10s).empty());
+    CHECK(slot.exit(true) == "end spawn");
+    CHECK(slot.end.fault == child_fault::exited);
+}
+
+TEST_CASE("a slot is failing to start until a child does better") {
+    supervised slot;
+    slot.after(3s);
+    CHECK_FALSE(slot.child.is_failing_to_start(slot.now));
+    slot.exit(false);
+    CHECK(slot.child.is_failing_to_start(slot.now));
+    CHECK(slot.after(1s) == "spawn");
+    slot.after(7s);
+    CHECK(slot.child.is_failing_to_start(slot.now));
+    SUBCASE("it lives much longer") {
+        slot.after(1s);
+    }
+    SUBCASE("it reads a request") {
+        slot.start();
+        slot.read_after(10ms);
+    }
+    SUBCASE("it exits with status 0 while it is idle") {
+        slot.exit(false, true);
+    }
+    CHECK_FALSE(slot.child.is_failing_to_start(slot.now));
 }
 
 TEST_CASE("a request that an exiting child has not read goes to the next one") {

@@ -282,10 +282,8 @@ TEST_CASE("a command runs to its end where pidfd_open and memfd_create are forbi
     CHECK(late.result.signal == SIGTERM);
 }
 
-TEST_CASE("time and memory") {
-    const auto found = run(shell("sleep 0.2; dd if=/dev/zero of=/dev/null bs=64M count=1")).result;
+TEST_CASE("wall time") {
+    const auto found = run(shell("sleep 0.2")).result;
     CHECK(found.wall_time >= std::chrono::milliseconds(200));
     CHECK(found.wall_time < std::chrono::seconds(20));
-    CHECK(found.memory_bytes_max >= 64U << 20U);
-    CHECK(found.memory_bytes_max < 256U << 20U);
 }

@@ -11,8 +11,11 @@ import subprocess
 import sys
 import time
 
+import signals
 import worker_support
 from worker_support import Gate, WorkerCase, children_of, until
+
+from chaos_support import is_running  # found by worker_support
 
 DONE = 'echo "task-done $ticket 0"'
 
@@ -119,6 +122,19 @@ class Lifetime(StayOpenCase):
         self.assertIn("2 ok, 1 failed", err)
         self.assertEqual(self.failure()["task-error"], "timeout after 1s")
 
+    def test_the_start_timeout_covers_the_start_behind_a_relay(self):
+        self.given(b"task")
+        _, err = self.serve("--timeout", "100ms", "--start-timeout", "1m", "--retry", "none", "--shell",
+                            f"cat | {{ sleep 0.5; {loop(DONE)[1]}; }}")
+        self.assertIn("1 ok, 0 failed", err)
+
+    def test_the_processes_of_a_child_end_with_it(self):
+        self.given(b"kill -9 $$", b"true")
+        out, _ = self.serve("--retry", "none", "--kill-after", "500ms", "--shell",
+                            "trap '' TERM; sleep 100 >&- 2>&- & echo $!; " + loop(f"eval $body; {DONE}")[1], expect=1)
+        self.assertIn("signal 9", self.failure()["task-error"])
+        self.assertEqual([is_running(int(pid)) for pid in out.split()], [False, False])
+
     def test_a_child_that_exits_between_tasks_costs_nothing(self):
         self.given(*[b"task"] * 30)
         _, err = self.serve("--shell", f"read -r ticket body; {DONE}")
@@ -175,7 +191,7 @@ class Lifetime(StayOpenCase):
         self.hear(process, "up")
         process.terminate()
         self.hear(process, "eof")
-        process.terminate()
+        signals.send_another(process, signal.SIGTERM)
         self.finish(process, expect=128 + signal.SIGTERM)
 
 
@@ -252,6 +268,7 @@ class Misbehaviour(StayOpenCase):
     def test_sigstop(self):
         err = self.fails("^timeout after 500ms", "--timeout", "500ms", *loop("kill -STOP $$"))
         self.assertIn("a signal has stopped its command", err)
+        self.assertEqual(err.count("--start-timeout"), 1)
 
     def test_no_flush(self):
         _, err = self.succeeds(*python('print("task-done", line.split()[0], 0)',
@@ -268,6 +285,16 @@ class Misbehaviour(StayOpenCase):
 
     def test_a_pipeline_that_waits_for_input_while_it_works_is_left_alone(self):
         self.assertRegex(self.succeeds("--shell", "cat | " + loop(f"sleep 1; {DONE}")[1])[1], r"\A2 ok")
+
+    def test_a_child_whose_work_goes_on_elsewhere_is_left_alone(self):
+        later = f"sh -c 'ticket=$0; sleep 0.7; {DONE}' $ticket </dev/null"
+        timer = 'import signal as s; s.signal(s.SIGALRM, lambda *_: print("task-done", line.split()[0], 0, flush=True))'
+        for place, command in (("another session", loop(f"setsid {later} & :")),
+                               ("an orphan", loop(f"setsid -f {later}")),
+                               ("a timer", python("s.setitimer(s.ITIMER_REAL, 0.7)", timer))):
+            with self.subTest(place):
+                self.given(b"task")
+                self.assertNotIn("Closing its stdin", self.serve("--retry", "none", *command)[1])
 
     def test_two_answers(self):
         out, _ = self.succeeds(*loop(f'{DONE}; echo "task-done $ticket 1"'))
@@ -312,6 +339,21 @@ class Observability(StayOpenCase):
                            env={**os.environ, "TRACEPARENT": value, "TRACESTATE": "k=v"})
         out, _ = self.work("--exit-when-empty", self.queue, "--shell", 'echo "$TRACEPARENT $TRACESTATE"')
         self.assertEqual(out.decode(), f"{parent} k=v\n \n")
+
+    def test_an_invalid_trace_context_is_dropped_and_two_are_never_mixed(self):
+        parent = "00-" + "a" * 32 + "-" + "b" * 16 + "-01"
+        invalid = [parent.replace("a", "0"), parent.replace("b", "0"), "ff" + parent[2:], parent + "-more"]
+        self.declare()
+        for value in invalid:
+            subprocess.run([worker_support.PRODUCER, "-qu", self.broker, self.queue, "task"], check=True,
+                           env={**os.environ, "TRACEPARENT": value})
+            self.assertNotIn("traceparent", self.take()[1].headers or {})
+        for headers in ({"traceparent": parent}, {"tracestate": "k=v"},
+                        *({"traceparent": value, "tracestate": "k=v"} for value in invalid)):
+            self.publish(b"task", headers=headers)
+        out, _ = self.work("--max-tasks", "6", self.queue, "--shell", 'echo "$TRACEPARENT $TRACESTATE"',
+                           env={**os.environ, "TRACEPARENT": "own", "TRACESTATE": "own=1"})
+        self.assertEqual(out.decode().splitlines(), [f"{parent} "] + ["own own=1"] * 5)
 
     def test_the_metrics_have_the_time_that_tasks_waited(self):
         self.given(b"task", timestamp=int(time.time()) - 100)

@@ -7,7 +7,6 @@
 #include <sys/types.h>
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -48,6 +47,9 @@ struct child_spec {
     /// For a long-lived child: start() opens this pipe as its stdin, instead of a file with a body.
     input_pipe* input = nullptr;
     std::function<void()> on_stdout_end = {}; // even if the child lives on
+    std::function<void()> on_exit = {};       // even if its output and its session have not ended
+    /// What is left of its session after its exit and its output is terminated.
+    bool ends_session = false;
 };
 
 enum class ending {
@@ -67,10 +69,9 @@ struct child_result {
     std::string interpreter = {};         // of the command, if that is what exec could not find
     std::chrono::milliseconds timeout{0}; // if it has timed out
     std::chrono::milliseconds wall_time{0};
-    std::uint64_t memory_bytes_max = 0; // at least the worker's own size at the fork
-    std::string stderr_tail = {};       // the last 4 KiB
-    std::string stderr_last_line = {};  // the last non-empty one, without its newline
-    bool output_abandoned = false;      // a descendant still held the pipes after pipe_grace
+    std::string stderr_tail = {};      // the last 4 KiB
+    std::string stderr_last_line = {}; // the last non-empty one, without its newline
+    bool output_abandoned = false;     // a descendant still held the pipes after pipe_grace
 };
 
 /// Why the command could not be executed.

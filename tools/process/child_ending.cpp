@@ -3,7 +3,6 @@
 #include <process/interpreter.hpp>
 #include <process/session.hpp>
 
-#include <sys/resource.h>
 #include <sys/wait.h>
 
 #include <algorithm>
@@ -47,6 +46,8 @@ void child::process::end_by(int signal) {
 void child::process::on_exit() {
     result_.wall_time =
         std::chrono::duration_cast<std::chrono::milliseconds>(clock::now() - started_at_);
+    if (spec_.on_exit && stage_ != stage::abandoned)
+        spec_.on_exit();
     if (stage_ == stage::abandoned) {
         collect();
     } else if (stopping_ != stopping::no) {
@@ -110,10 +111,12 @@ void child::process::leave(output_pipe& pipe) {
 }
 
 void child::process::finish_if_complete() {
-    if (is_complete()) {
-        collect();
-        tell();
-    }
+    if (!is_complete())
+        return;
+    if (spec_.ends_session && stopping_ == stopping::no && !members_of(pid_).empty())
+        return terminate();
+    collect();
+    tell();
 }
 
 /// The process has ended or was sent KILL, so this does not block for long.
@@ -121,8 +124,7 @@ void child::process::collect() {
     if (!is_uncollected())
         return;
     int status = 0;
-    rusage usage{};
-    while (::wait4(pid_, &status, 0, &usage) < 0) {
+    while (::waitpid(pid_, &status, 0) < 0) {
         if (errno != EINTR) {
             result_.error = errno;
             break;
@@ -133,10 +135,9 @@ void child::process::collect() {
     pidfd_.close(ignored);
     if (result_.error != 0) {
         result_.how = ending::could_not_start;
-        result_.failed_call = "wait4";
+        result_.failed_call = "waitpid";
         return;
     }
-    result_.memory_bytes_max = static_cast<std::uint64_t>(usage.ru_maxrss) * 1024;
     result_.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
     result_.signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
     result_.how = stopping_ == stopping::timed_out ? ending::timed_out

@@ -1,6 +1,6 @@
 #include <process/descendants.hpp>
 
-#include <io/descriptor.hpp>
+#include <process/session.hpp>
 #include <process/temporary_folder.hpp>
 
 #include <fmt/format.h>
@@ -9,9 +9,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <random>
-#include <sstream>
 #include <utility>
 
 namespace taskwire::tools {
@@ -48,6 +48,13 @@ void descendants::remove(pid_t command) {
     commands_.erase(command);
 }
 
+bool descendants::may_have_orphans() const {
+    const auto children = children_of(::getpid());
+    return !children || std::ranges::any_of(*children, [this](pid_t child) {
+        return child != guard_.pid() && !commands_.contains(child);
+    });
+}
+
 void descendants::await_change() {
     changes_.async_wait([this](const asio::error_code& stopped, int /*signal*/) {
         if (!stopped) {
@@ -67,12 +74,7 @@ void descendants::notice_stopped() {
 
 /// waitid() cannot leave out the commands, whose owners want their exit status.
 void descendants::collect_orphans() const {
-    constexpr std::size_t size_max = std::size_t{1} << 20U;
-    std::string text;
-    if (read_file(fmt::format("/proc/self/task/{}/children", ::getpid()), size_max, text))
-        return; // some small kernels do not have it
-    std::istringstream children(text);
-    for (pid_t child = 0; children >> child;)
+    for (const pid_t child : children_of(::getpid()).value_or(std::vector<pid_t>{}))
         if (!commands_.contains(child))
             ::waitpid(child, nullptr, WNOHANG);
 }

@@ -35,6 +35,9 @@ class descendants {
     /// Takes the pipe of a command that has ended, because a process of it may still write.
     void take_output(unique_fd pipe) { unheard_.add(std::move(pipe)); }
 
+    /// False only if it is certain that no process has outlived its parent.
+    bool may_have_orphans() const;
+
     /// With what the path of a command's file must begin.
     const std::string& file_prefix() const { return file_prefix_; }
 

@@ -23,6 +23,7 @@ class guard {
     guard& operator=(const guard&) = delete;
     ~guard();
 
+    pid_t pid() const { return pid_; }
     void add(pid_t session) { replace(0, session); }
     void remove(pid_t session) { replace(session, 0); }
 

@@ -10,8 +10,10 @@
 #include <cerrno>
 #include <charconv>
 #include <csignal>
+#include <iterator>
 #include <memory>
 #include <set>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -42,6 +44,15 @@ std::vector<pid_t> members_of(pid_t session) {
             members.push_back(process);
     }
     return members;
+}
+
+std::optional<std::vector<pid_t>> children_of(pid_t thread) {
+    constexpr std::size_t size_max = std::size_t{1} << 20U;
+    std::string text;
+    if (read_file(fmt::format("/proc/{0}/task/{0}/children", thread), size_max, text))
+        return std::nullopt;
+    std::istringstream numbers(text);
+    return std::vector<pid_t>(std::istream_iterator<pid_t>(numbers), {});
 }
 
 bool signal_session(pid_t session, int signal) {

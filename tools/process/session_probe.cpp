@@ -5,11 +5,15 @@
 
 #include <fmt/format.h>
 
+#include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
+#include <csignal>
+#include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <sstream>
 
 namespace taskwire::tools {
@@ -29,6 +33,13 @@ std::string file_behind(const std::string& descriptor_path) {
     return std::filesystem::read_symlink(descriptor_path, gone);
 }
 
+/// The number in the line `NAME: NUMBER`, which must not be the first. 0 if there is none.
+std::uint64_t proc_field(const std::string& text, std::string_view name, int base = 10) {
+    const std::string label = fmt::format("\n{}:", name);
+    const std::size_t at = text.find(label);
+    return at == std::string::npos ? 0 : std::strtoull(&text[at + label.size()], nullptr, base);
+}
+
 enum class thread_state { active, blocked, reads_pipe };
 
 /// Source: proc(5), /proc/pid/syscall: "running", or the number and the arguments of the call.
@@ -45,9 +56,45 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
             return thread_state::reads_pipe;
         return file.starts_with("pipe:") ? thread_state::blocked : thread_state::active;
     }
-    const bool is_blocked = call == SYS_wait4 || call == SYS_waitid || call == SYS_rt_sigsuspend ||
-                            (call == SYS_futex && arguments[3] == 0);
+    const bool is_blocked =
+        call == SYS_wait4 || call == SYS_waitid || call == SYS_rt_sigsuspend ||
+        (call == SYS_futex && (arguments[1] & FUTEX_PRIVATE_FLAG) != 0 && arguments[3] == 0);
     return is_blocked ? thread_state::blocked : thread_state::active;
+}
+
+struct tree_snapshot {
+    pid_t reader = 0;
+    bool is_active = false;
+    std::map<pid_t, std::uint64_t> sleep_counts; // by thread
+
+    bool operator==(const tree_snapshot&) const = default;
+};
+
+/// A process that catches SIGALRM counts as active, because a timer may wake it.
+tree_snapshot snapshot_of(pid_t root, const std::string& pipe) {
+    tree_snapshot result;
+    std::vector<pid_t> pending{root};
+    while (!pending.empty()) {
+        const pid_t process = pending.back();
+        pending.pop_back();
+        std::error_code hidden;
+        for (std::filesystem::directory_iterator
+                 each(fmt::format("/proc/{}/task", process), hidden),
+             end;
+             each != end; each.increment(hidden)) {
+            const pid_t thread = std::stoi(each->path().filename().string());
+            const thread_state state = state_of(each->path(), pipe);
+            const std::string status = read_proc_file(each->path() / "status");
+            const bool has_alarm = (proc_field(status, "SigCgt", 16) & (1U << (SIGALRM - 1U))) != 0;
+            result.reader = state == thread_state::reads_pipe ? process : result.reader;
+            result.is_active = result.is_active || state == thread_state::active || has_alarm;
+            result.sleep_counts[thread] = proc_field(status, "voluntary_ctxt_switches");
+            if (const auto children = children_of(thread))
+                pending.insert(pending.end(), children->begin(), children->end());
+        }
+        result.is_active = result.is_active || hidden;
+    }
+    return result;
 }
 
 std::uint64_t own_resident_size_of(pid_t process) {
@@ -60,13 +107,7 @@ std::uint64_t own_resident_size_of(pid_t process) {
 
 /// A shared page counts in equal parts for the processes that share it. 0 if that is unknown.
 std::uint64_t proportional_size_of(pid_t process) {
-    constexpr std::string_view label = "\nPss:";
-    const std::string text = read_proc_file(fmt::format("/proc/{}/smaps_rollup", process));
-    const std::size_t at = text.find(label);
-    std::uint64_t size_kib = 0;
-    if (at != std::string::npos)
-        std::istringstream(text.substr(at + label.size())) >> size_kib;
-    return size_kib << 10U;
+    return proc_field(read_proc_file(fmt::format("/proc/{}/smaps_rollup", process)), "Pss") << 10U;
 }
 
 } // namespace
@@ -75,22 +116,13 @@ std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
     const std::string pipe_name = file_behind(fmt::format("/proc/self/fd/{}", pipe));
     if (pipe_name.empty())
         return std::nullopt;
-    pid_t reader = 0;
-    bool is_active = false;
-    for (const pid_t member : members_of(session)) {
-        std::error_code gone;
-        for (std::filesystem::directory_iterator each(fmt::format("/proc/{}/task", member), gone),
-             end;
-             each != end; each.increment(gone)) {
-            const thread_state state = state_of(each->path(), pipe_name);
-            reader = state == thread_state::reads_pipe ? member : reader;
-            is_active = is_active || state == thread_state::active;
-        }
-    }
-    if (reader == 0)
+    const tree_snapshot seen = snapshot_of(session, pipe_name);
+    if (seen.reader == 0)
         return std::nullopt;
-    const std::string name = read_proc_file(fmt::format("/proc/{}/comm", reader));
-    return pipe_reader{name.substr(0, name.find('\n')), reader == session, !is_active};
+    // Threads that take turns can each be seen waiting. Equal snapshots prove that none has run.
+    const bool is_deadlocked = !seen.is_active && seen == snapshot_of(session, pipe_name);
+    const std::string name = read_proc_file(fmt::format("/proc/{}/comm", seen.reader));
+    return pipe_reader{name.substr(0, name.find('\n')), seen.reader == session, is_deadlocked};
 }
 
 std::uint64_t resident_size_of(pid_t session) {

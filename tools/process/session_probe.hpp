@@ -13,7 +13,8 @@ namespace taskwire::tools {
 struct pipe_reader {
     std::string name;
     bool is_leader = false; // of the session
-    /// Every other thread of the session waits for a process, a pipe or a lock, without a timeout.
+    /// Every other thread of the leader and its descendants, in whatever session, waits for a
+    /// process, a pipe or a lock, without a timeout. Orphans are not seen.
     bool is_deadlocked = false;
 };
 

@@ -10,8 +10,11 @@ namespace {
 /// A check reads /proc, so short tasks get none, and long ones few.
 constexpr std::chrono::milliseconds deadlock_pause_min{200};
 constexpr std::chrono::seconds deadlock_pause_max{30};
-/// The threads of a child are not seen at one moment, so a second check must agree.
+/// An answer may still be in the pipe, so a second check must agree.
 constexpr std::chrono::milliseconds deadlock_recheck_pause{100};
+/// A child has recovered once it has lived twice as long as the one that failed, and this long
+/// more.
+constexpr std::chrono::seconds recovery_margin{2};
 
 time_point limit_from(time_point now, std::chrono::milliseconds limit) {
     return limit.count() > 0 ? now + limit : never;
@@ -30,10 +33,15 @@ std::optional<any_child_action> child_supervisor::next_action() {
 time_point child_supervisor::deadline() const {
     if (!child_)
         return keeps_child_ ? restart_at_ : never;
-    if (child_->is_terminated)
+    if (child_->is_terminated || child_->is_exiting)
         return never;
     return run_ ? std::min({child_->terminate_at, run_->timeout_at, run_->check_at})
                 : child_->terminate_at;
+}
+
+bool child_supervisor::is_failing_to_start(time_point now) const {
+    return failed_lifetime_ &&
+           (!child_ || now - child_->started_at < 2 * *failed_lifetime_ + recovery_margin);
 }
 
 /// Every input ends here. A run does not wait for `restart_at_`: the scheduler has its own pause
@@ -122,7 +130,9 @@ void child_supervisor::on_request_checked(request_state request, time_point now)
     if (request == request_state::read) {
         on_started_well();
         run_->stage = run_stage::read;
-        run_->timeout_at = limit_from(now, limits_.timeout);
+        const time_point started_by =
+            has_answered() ? now : child_->started_at + limits_.start_allowance;
+        run_->timeout_at = limit_from(std::max(now, started_by), limits_.timeout);
         run_->check_pause = {deadlock_pause_min, deadlock_pause_max};
     } else if (now >= run_->timeout_at) {
         return terminate(*child_, child_fault::start_timed_out);
@@ -152,9 +162,16 @@ void child_supervisor::on_output_closed(time_point now) {
     update(now);
 }
 
+void child_supervisor::on_exiting(time_point /*now*/) {
+    if (child_)
+        child_->is_exiting = true;
+}
+
 void child_supervisor::on_exit(bool has_read_request, bool is_success, time_point now) {
     if (!child_)
         return;
+    if (is_success || !is_failing_to_start(now))
+        failed_lifetime_.reset();
     const child_state child = *child_;
     child_.reset();
     const child_fault fault = child.is_terminated ? child.fault : child_fault::exited;
@@ -173,14 +190,14 @@ void child_supervisor::on_exit(bool has_read_request, bool is_success, time_poin
     else if (!has_left_in_order && !is_offered && is_success && !child.is_terminated)
         restart_at_ = never; // it exits when it is idle, so the next run starts it
     else if (!has_left_in_order || fault == child_fault::start_timed_out)
-        fail_start(fault, now);
+        fail_start(fault, child.started_at, now);
     else if (run_)
         run_ = run_state{};
     update(now);
 }
 
 void child_supervisor::on_deadline(time_point now) {
-    if (!child_ || child_->is_terminated)
+    if (!child_ || child_->is_terminated || child_->is_exiting)
         return update(now);
     if (now >= child_->terminate_at)
         return terminate(*child_, child_->fault);
@@ -220,7 +237,7 @@ void child_supervisor::terminate(child_state& child, child_fault fault) {
         return;
     }
     child.fault = fault;
-    actions_.emplace_back(child_action::terminate{fault == child_fault::exited});
+    actions_.emplace_back(child_action::terminate{fault});
 }
 
 void child_supervisor::end_run(std::optional<child_fault> fault, time_point now) {
@@ -232,7 +249,8 @@ void child_supervisor::end_run(std::optional<child_fault> fault, time_point now)
     run_.reset();
 }
 
-void child_supervisor::fail_start(child_fault fault, time_point now) {
+void child_supervisor::fail_start(child_fault fault, time_point started_at, time_point now) {
+    failed_lifetime_ = now - started_at;
     child_action::fail_start report{fault, run_.has_value()};
     run_.reset();
     if (++failed_start_count_ < (has_worked_ ? later_start_count_max : first_start_count_max)) {
@@ -247,6 +265,7 @@ void child_supervisor::fail_start(child_fault fault, time_point now) {
 void child_supervisor::on_started_well() {
     has_worked_ = true;
     failed_start_count_ = 0;
+    failed_lifetime_.reset();
     restart_at_ = {};
     restart_pause_.reset();
 }

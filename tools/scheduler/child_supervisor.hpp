@@ -15,6 +15,9 @@ struct child_limits {
     std::chrono::milliseconds start_timeout{0}; // until a request is read; 0: none
     std::chrono::milliseconds exit_timeout{0};  // from the end of its stdin to TERM
     std::optional<std::uint64_t> task_count_max = {};
+    /// For this long after its start, `timeout` does not count for a child that has not answered
+    /// yet. A relay such as ssh reads the request before the handler behind it has started.
+    std::chrono::milliseconds start_allowance{0};
 };
 
 /// What has become of a request on the child's stdin.
@@ -50,7 +53,7 @@ struct close_input {
     bool breaks_deadlock = false;
 };
 struct terminate {
-    bool has_ignored_end_of_input = false;
+    child_fault fault = child_fault::exited; // `exited`: it has ignored the end of its stdin
 };
 /// The run has ended, with the child's answer unless there is a fault.
 struct end_run {
@@ -112,12 +115,17 @@ class child_supervisor {
     void on_request_checked(request_state request, time_point now);
     void on_deadlock_checked(bool is_deadlocked, time_point now);
     void on_output_closed(time_point now);
+    /// The child has exited, so it can exceed no limit. on_exit follows when its output and its
+    /// other processes have ended.
+    void on_exiting(time_point now);
     /// `is_success`: with exit status 0.
     void on_exit(bool has_read_request, bool is_success, time_point now);
     void on_deadline(time_point now);
 
     bool has_child() const { return child_.has_value(); }
     bool has_answered() const { return child_ && child_->answer_count > 0; }
+    /// True from a failed start until a child reads a request, or clearly outlives the failed one.
+    bool is_failing_to_start(time_point now) const;
 
   private:
     struct child_state {
@@ -126,6 +134,7 @@ class child_supervisor {
         bool is_worn = false; // it gets no further request
         bool is_input_closed = false;
         bool is_terminated = false;
+        bool is_exiting = false;
         time_point terminate_at = never;
         child_fault fault = child_fault::exited; // if it is terminated
     };
@@ -144,7 +153,7 @@ class child_supervisor {
     void expect_exit(child_state& child, child_fault fault, time_point now);
     void terminate(child_state& child, child_fault fault);
     void end_run(std::optional<child_fault> fault, time_point now);
-    void fail_start(child_fault fault, time_point now);
+    void fail_start(child_fault fault, time_point started_at, time_point now);
     void on_started_well();
 
     child_limits limits_;
@@ -155,6 +164,7 @@ class child_supervisor {
     bool is_draining_ = false;
     bool has_worked_ = false;
     unsigned failed_start_count_ = 0;
+    std::optional<time_point::duration> failed_lifetime_; // of the last child, if its start failed
     time_point restart_at_ = {};
     backoff restart_pause_{std::chrono::seconds{1}, std::chrono::seconds{30}};
 };

@@ -29,7 +29,9 @@ option_group child_options(worker_options& out) {
               "the same as an exit status. USR2 replaces the children between tasks."},
              {"--start-timeout", takes::time(out.start_timeout),
               "How long a child may take to read a request",
-              "--timeout starts only once it has done so. 0 means no limit."},
+              "--timeout starts only once it has done so. 0 means no limit. If you give a TIME, a "
+              "new child also has that long to start before --timeout counts for its first task. "
+              "Use this behind ssh or docker, which read the request early."},
              {"--child-max-tasks", takes::number(out.child_task_count_max),
               "Replace a child after N tasks"},
              {"--child-max-memory", takes::parsed("SIZE", out.child_size_max, parse_child_size),

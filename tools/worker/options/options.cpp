@@ -117,6 +117,8 @@ std::optional<std::string> parse_worker_options(const std::vector<std::string>& 
     read_operands(arguments, line, raw.scheduling, options);
     complete(options, raw, line);
     options.is_breaker_explicit = line.given.contains("--breaker");
+    if (line.given.contains("--start-timeout"))
+        options.start_allowance = options.start_timeout;
     check(options.shared);
     if (raw.passes_url)
         options.passed_url = choose_url(options.shared);

@@ -63,6 +63,7 @@ struct worker_options {
 
     bool stays_open = false;
     std::chrono::milliseconds start_timeout{std::chrono::minutes{5}}; // 0 = none
+    std::chrono::milliseconds start_allowance{0}; // --start-timeout, if it was given
     std::optional<std::uint64_t> child_task_count_max;
     std::optional<std::uint64_t> child_size_max; // resident bytes
 

@@ -37,7 +37,8 @@ scheduling::child_limits limits_of(const worker_options& options) {
     return {.timeout = options.timeout,
             .start_timeout = options.start_timeout,
             .exit_timeout = options.kill_after,
-            .task_count_max = options.child_task_count_max};
+            .task_count_max = options.child_task_count_max,
+            .start_allowance = options.start_allowance};
 }
 
 } // namespace
@@ -164,6 +165,8 @@ child_spec child_slot::make_spec() {
         on_stdout(scanner_.end());
         call(&child_supervisor::on_output_closed);
     };
+    spec.on_exit = [this] { call(&child_supervisor::on_exiting); };
+    spec.ends_session = true;
     spec.notice = [this](child_notice notice) {
         context_.on_event(label().event(event_kind::noticed, describe(notice, child_.pid())));
     };
@@ -196,12 +199,15 @@ void child_slot::execute(child_action::check_request /*request*/) {
          input_.is_request_read() ? read : (has_reader ? unread : refused));
 }
 
-/// While stdout is paused, the answer may be waiting in its pipe.
+/// While stdout is paused, the answer may be waiting in its pipe. An orphan may be working for any
+/// of the children.
 void child_slot::execute(child_action::check_deadlock /*request*/) {
     const auto reader =
         is_stdout_paused_ ? std::nullopt : find_pipe_reader(child_.pid(), input_.descriptor());
+    const bool is_deadlocked =
+        reader && reader->is_deadlocked && !context_.family->may_have_orphans();
     if (run_) {
-        run_->diagnosis = reader && reader->is_deadlocked ? diagnose(*reader) : "";
+        run_->diagnosis = is_deadlocked ? diagnose(*reader) : "";
         run_->reading_count = reader ? run_->reading_count + 1 : 0;
         if (reader && run_->reading_count == suspicious_reading_count) {
             context_.log.warning_once("reads stdin",
@@ -209,7 +215,7 @@ void child_slot::execute(child_action::check_deadlock /*request*/) {
                                           ". Ignore this if it works in another thread or process");
         }
     }
-    call(&child_supervisor::on_deadlock_checked, reader && reader->is_deadlocked);
+    call(&child_supervisor::on_deadlock_checked, is_deadlocked);
 }
 
 void child_slot::execute(child_action::close_input request) {
@@ -221,11 +227,16 @@ void child_slot::execute(child_action::close_input request) {
 }
 
 void child_slot::execute(child_action::terminate request) {
-    if (request.has_ignored_end_of_input) {
+    if (request.fault == scheduling::child_fault::exited) {
         context_.log.warning_once(
             fmt::format("a child did not exit within --kill-after ({}) of the end of its stdin; "
                         "terminating it",
                         spell_duration(context_.options.kill_after)));
+    } else if (request.fault == scheduling::child_fault::timed_out && !supervisor_.has_answered() &&
+               context_.options.start_allowance.count() == 0) {
+        context_.log.warning_once(
+            "a child has timed out in its first task; if it was still starting, as it can be "
+            "behind ssh or docker, give it time for that with --start-timeout");
     }
     child_.terminate();
 }

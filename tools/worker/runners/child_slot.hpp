@@ -51,6 +51,7 @@ class child_slot {
     void terminate();
     void kill() const { child_.send(SIGKILL); }
     bool has_child() const { return supervisor_.has_child(); }
+    bool is_failing_to_start() const { return supervisor_.is_failing_to_start(clock::now()); }
     /// Lets the event loop end.
     void stop_timers() { alarm_.stop(); }
 

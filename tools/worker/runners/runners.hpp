@@ -22,6 +22,12 @@ inline any_runner make_runner(runner_context context) {
     return any_runner(std::in_place_type<process_runner>, std::move(context));
 }
 
+/// True while a long-lived handler cannot start.
+inline bool is_failing_to_start(const any_runner& which) {
+    const auto* handlers = std::get_if<stay_open_runner>(&which);
+    return handlers != nullptr && handlers->is_failing_to_start();
+}
+
 /// Calls `use` if the runner is long-lived, and returns true then.
 template <class Function>
 bool if_long_lived(any_runner& which, Function use) {

@@ -32,6 +32,10 @@ void stay_open_runner::kill() const {
         each.kill();
 }
 
+bool stay_open_runner::is_failing_to_start() const {
+    return std::ranges::any_of(slots_, &child_slot::is_failing_to_start);
+}
+
 void stay_open_runner::open() {
     for (child_slot& each : slots_)
         each.call(&child_supervisor::open);

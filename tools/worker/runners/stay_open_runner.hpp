@@ -28,6 +28,7 @@ class stay_open_runner {
     void open();
     void drain();
     void close(bool is_hurried, std::function<void()> on_closed);
+    bool is_failing_to_start() const;
 
   private:
     void await_reload();
