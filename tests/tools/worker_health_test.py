@@ -69,6 +69,19 @@ class Probes(HealthCase):
         self.finish(worker, 78)
         self.assertFalse(os.path.exists(self.socket))
 
+    def test_a_handler_that_cannot_start(self):
+        self.given(b"task")
+        broken = os.path.join(self.folder.name, "broken")
+        worker = self.start("--health", self.socket, "--stay-open", self.queue, "--shell",
+                            f'[ ! -e {broken} ] && while read -r t _; do echo "task-done $t 0"; echo ran >&2; done')
+        self.hear(worker, "ran")
+        self.until_ready()
+        os.mkdir(broken)
+        worker.send_signal(signal.SIGUSR2)
+        self.notices("a broken handler", "the handler cannot start")
+        os.rmdir(broken)
+        self.until_ready()
+
     def test_a_suspended_worker_keeps_its_socket_and_a_dead_one_does_not(self):
         worker = self.watched()
         worker.send_signal(signal.SIGSTOP)

@@ -199,6 +199,8 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
         return why_not_live();
     if (driver_.tasks().is_draining())
         return "shutting down: it takes no more tasks";
+    if (is_failing_to_start(driver_.task_runner()))
+        return "the handler cannot start; see the log";
     if (is_stuck())
         return control_.is_blocked()
                    ? "all slots are stuck: the broker has a memory or disk alarm"
