@@ -289,18 +289,20 @@ class BrokerFaults(OwnBrokerCase, HealthCase):
         self.given(b"bad", b"bad", b"good")
         self.addCleanup(self.node.alarm, False)
         self.node.alarm(True)
-        self.start("-j", "2", "--health", self.socket, self.queue, "--shell",
-                   f'[ "$(cat)" = bad ] || exit 0; {self.gate.shell()}; exit 65')
+        worker = self.start("-j", "2", "--health", self.socket, self.queue, "--shell",
+                            f'[ "$(cat)" = bad ] || exit 0; {self.gate.shell()}; exit 65')
         self.gate.await_begun(2)
         until(lambda: "taskwire_tasks_ready{" in self.check("/metrics")[1], "the count")
         self.gate.let_go()  # the broker blocks the connection of this task's copy
-        until(lambda: "taskwire_tasks_ready{" not in self.check("/metrics")[1], "no count", 15)
+        self.hear(worker, "paused publishers")
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as unblocked:
+            unblocked.channel().queue_purge(self.queue)
+        until(lambda: f'taskwire_tasks_ready{{queue="{self.queue}"}} 0\n' in self.check("/metrics")[1], "a new count")
         self.assertEqual(self.check(), (0, "ok\n"))
         self.gate.let_go()
         self.notices("slots that wait for an alarm", "all slots are stuck: the broker has a memory or disk alarm")
         self.node.alarm(False)
         self.until_ready()
-        until(lambda: f'taskwire_tasks_ready{{queue="{self.queue}"}} 0\n' in self.check("/metrics")[1], "a new count")
 
     @unittest.skipUnless(LONG, "it needs a cluster")
     def test_the_node_of_the_queue_is_down(self):

@@ -89,16 +89,17 @@ class Printed(RightsCase):
     def inspects_and_steers(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.tool(taskwire, "pause", self.queue)
-        self.tool(taskwire, "producer", self.queue, "a", "b")
+        self.tool(taskwire, "producer", self.queue, "held", "a", "b")  # the worker must keep a consumer
         worker = self.start(self.queue, "true")
         until(lambda: "is paused" in self.tool(taskwire, "status", self.queue), "the worker's answer")
+        self.until_count(2)
         self.assertIn("ready 2", self.tool(taskwire, "top", "-n", "1", self.queue))
         self.assertEqual(self.tool(taskwire, "peek", "--json", self.queue).count("\n"), 2)
         self.tool(taskwire, "move", "-n", "1", self.queue, self.failed)
-        self.tool(taskwire, "purge", "--all", "-y", self.queue)
-        self.tool(taskwire, "resume", self.queue)
         worker.terminate()
         self.assertIn("0 ok", self.finish(worker, 0)[1])
+        self.tool(taskwire, "purge", "--all", "-y", self.queue)
+        self.tool(taskwire, "resume", self.queue)
 
     def test_a_command_names_the_permission_that_it_lacks(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")

@@ -108,9 +108,10 @@ class Status(AdminCase):
         self.produce()
         worker = self.start("--heartbeat", "0", self.queue, "true")
         self.until_status(workers=1)
+        until(lambda: len(sent_sizes()) == 1, "the end of the second connection")
         before = sent_sizes()
         time.sleep(6)  # longer than any of its intervals
-        self.assertEqual((sent_sizes(), len(before)), (before, 2))
+        self.assertEqual(sent_sizes(), before)
 
     def test_a_worker_with_must_exist_declares_nothing(self):
         self.produce("task")

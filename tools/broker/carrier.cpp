@@ -180,9 +180,19 @@ asio::awaitable<broker_version> carrier::version() {
 }
 
 asio::awaitable<channel> carrier::open_channel() {
-    co_await connect_if_closed();
-    channel opened = co_await connection_.open_channel();
-    co_return opened;
+    for (bool may_be_lost = is_connected();; may_be_lost = false) {
+        co_await connect_if_closed();
+        const std::shared_ptr<connection_state> used = state_;
+        try {
+            channel opened = co_await connection_.open_channel();
+            co_return opened;
+        } catch (const error& fault) {
+            if (!may_be_lost || is_channel_limit(fault) ||
+                fault.code() == errc::channels_exhausted || fault.code() == errc::request_timed_out)
+                throw;
+            used->is_lost = true; // by an earlier request; wait_closed() reports that only later
+        }
+    }
 }
 
 void carrier::close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed) {

@@ -148,17 +148,19 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
     declaration next(expected.arguments());
     queue_inspection result;
     bool is_equal = false;
+    bool may_overflow = false;
     for (int left = needs_all ? declaration_count_max : 1; left > 0 && !is_equal; --left) {
         try {
             const side_channel on = co_await open_channel();
+            may_overflow = refusal_may_overflow(expected.name(), on.broker());
             const spec::queue::declare request = next.request_for(expected.name());
             co_await on.request(request);
             is_equal = true;
             result.may_be_stream = false;
         } catch (const error& fault) {
-            const bool has_overflowed = fault.code() == reply_code::internal_error;
+            const bool has_overflowed = fault.code() == reply_code::internal_error && may_overflow;
             const bool is_at_limit = fault.code() == reply_code::not_allowed;
-            if (is_away(fault) || (!is_channel_error(fault) && !has_overflowed && !is_at_limit))
+            if (!has_overflowed && !is_at_limit && (is_away(fault) || !is_channel_error(fault)))
                 throw;
             const auto difference =
                 fault.reason() != nullptr ? parse_difference(fault.reason()->text) : std::nullopt;

@@ -8,7 +8,7 @@ namespace taskwire::tools {
 bool refusal_may_overflow(std::string_view name, const connect_options& to,
                           std::size_t other_size) {
     const std::string names = std::string(name) + to.protocol.virtual_host;
-    return names.size() + other_size > short_string_size_max &&
+    return names.size() + other_size > refusal_text_size_max &&
            std::ranges::any_of(names, [](unsigned char each) { return each >= 0x80; });
 }
 

@@ -13,11 +13,14 @@
 
 namespace taskwire::tools {
 
+inline constexpr std::size_t refusal_text_size_max = 255;
+
 /// True if the broker may close the connection instead of refusing a request about `name`, with a
 /// text that has `other_size` bytes besides that name and the vhost. RabbitMQ 4 cuts the text at
 /// 255 characters instead of bytes, and then cannot encode it.
 /// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
-bool refusal_may_overflow(std::string_view name, const connect_options& to, std::size_t other_size);
+bool refusal_may_overflow(std::string_view name, const connect_options& to,
+                          std::size_t other_size = refusal_text_size_max);
 
 /// A channel for questions about queues and exchanges: one of its own, which ends at the first
 /// refusal, or the one that a carrier shares with its copies.

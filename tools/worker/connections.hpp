@@ -47,6 +47,8 @@ class connections {
 
     /// *Errors*: throws taskwire::error.
     asio::awaitable<side_channel> open_side_channel(request_risk risk = request_risk::none);
+    /// True if the refusal of any request about the worker's queues can close its connection.
+    bool may_overflow() const { return may_overflow_; }
     /// True if a service may open a channel on the main connection now.
     bool may_use_main() const;
 
@@ -69,7 +71,7 @@ class connections {
     const scheduling::scheduler& tasks_;
     client main_;
     carrier control_;
-    bool may_overflow_; // the refusal of any request about the worker's queues
+    bool may_overflow_;
     std::vector<std::function<void()>> releases_;
     std::optional<clock::time_point> short_since_;
     clock::time_point control_avoided_until_ = {};

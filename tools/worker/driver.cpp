@@ -259,8 +259,8 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
         is_reply_queue(message->properties().reply_to.value_or("")))
         log_.warning_once(
             "a producer is waiting for the results of these tasks, but this worker lacks --reply");
-    facts.extends_timeout =
-        extends_timeout(scheduler_.options()) && std::holds_alternative<consumer>(source);
+    facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
+                            std::holds_alternative<consumer>(source);
     report_.on_delivery(from.queue, facts);
     std::string id = facts.id;
     const auto number = scheduler_.on_delivery(from, std::move(facts), clock::now());

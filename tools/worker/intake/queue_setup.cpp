@@ -12,9 +12,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// What the refusal that is_stream() causes has besides the queue's name and the vhost.
-constexpr std::size_t stream_refusal_size = 115;
-
 /// Of a queue that exists.
 asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_queue& queue,
                                                  const worker_options& options,
@@ -23,8 +20,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
     // With several queues, no consumer shows at the start whether the user may read this one.
     const bool must_be_readable = options.queues.size() > 1;
     std::optional<bool> is_log;
-    if ((may_be_stream || must_be_readable) &&
-        !refusal_may_overflow(queue.name, over.control().broker(), stream_refusal_size))
+    if ((may_be_stream || must_be_readable) && !over.may_overflow())
         is_log = co_await is_stream(on, queue.name, must_be_readable);
     if (is_log.value_or(false))
         co_return advice{
@@ -52,10 +48,9 @@ bool depends_on_traits(const worker_options& options) {
 /// These refusals can repeat the queue's name, so any name that is not ASCII is a risk.
 asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& queue,
                                           const worker_options& options, bool needs_all) {
-    const request_risk risk =
-        refusal_may_overflow(queue.name, over.control().broker(), short_string_size_max)
-            ? request_risk::always
-            : request_risk::none;
+    const request_risk risk = refusal_may_overflow(queue.name, over.control().broker())
+                                  ? request_risk::always
+                                  : request_risk::none;
     return inspect_queue([&over, risk] { return over.open_side_channel(risk); },
                          plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
 }
@@ -70,7 +65,8 @@ asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,
     queue_inspection found{{.is_quorum = options.shared.type == queue_type::quorum}};
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
-        found = co_await inspect(over, queue, options, depends_on_traits(options));
+        found = co_await inspect(over, queue, options,
+                                 depends_on_traits(options) || over.may_overflow());
         auto flaw = co_await find_flaw(over, queue, options, found.may_be_stream);
         if (flaw)
             co_return *flaw;

@@ -6,6 +6,7 @@
 #include <task_format/headers.hpp>
 #include <task_format/reply.hpp>
 #include <task_format/task_parser.hpp>
+#include <task_format/trace_context.hpp>
 
 #include <fmt/format.h>
 
@@ -28,11 +29,12 @@ bool is_direct(std::string_view reply_to) {
 
 /// A chained task belongs to the same trace as its parent.
 task_properties inherited_from(const delivery& parent) {
+    const auto text_of = [headers = parent.headers()](std::string_view name) {
+        const auto value = headers.find(name);
+        return value ? value->as_string().value_or("") : "";
+    };
     task_properties result;
-    for (const auto& [name, value] : parent.headers())
-        if (const auto text = value.as_string();
-            text && (name == trace_parent_header || name == trace_state_header))
-            result.headers.emplace_back(name, *text);
+    add_trace_context(result.headers, text_of(trace_parent_header), text_of(trace_state_header));
     return result;
 }
 

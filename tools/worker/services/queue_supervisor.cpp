@@ -72,8 +72,14 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
         const setup_result result = co_await set_up(over_, queues_[queue], options_, log_);
         if (const auto* flaw = std::get_if<advice>(&result))
             co_return *flaw;
-        queues_[queue].traits = std::get<queue_inspection>(result).traits;
-        state.trait_obstacle = std::get<queue_inspection>(result).obstacle;
+        const auto& found = std::get<queue_inspection>(result);
+        work_queue& of = queues_[queue];
+        of.traits = found.traits;
+        // A classic queue would refuse the consumer's timeout, and does not need it.
+        of.keeps_timeout = !of.traits.is_complete && over_.may_overflow();
+        if (of.keeps_timeout || (of.traits.is_complete && !of.traits.is_quorum))
+            of.consumer_arguments = {};
+        state.trait_obstacle = found.obstacle;
         state.is_set_up = true;
         if (depends_on_traits(options_))
             warn_of_unknown_traits(queue);

@@ -123,8 +123,10 @@ asio::awaitable<void> roll_call_responder::listen() {
 asio::awaitable<void> roll_call_responder::answer(delivery question) {
     if (!question.properties().reply_to.value_or("").starts_with(direct_reply_prefix))
         co_return;
-    if (pause_in_question(question.body()) == !context_.tasks.is_paused(queue_.number))
+    if (pause_in_question(question.body()) == !context_.tasks.is_paused(queue_.number)) {
+        context_.intake.call(&scheduling::scheduler::await_pause_check, queue_.number);
         co_await pause_.check();
+    }
     if (unanswered_.size() == question_count_max)
         co_return;
     unanswered_.push_back(std::move(question));
