@@ -163,6 +163,8 @@ write_conf() {
         echo "disk_free_limit.absolute = 1MB"
         echo "raft.wal_max_size_bytes = 67108864"
         echo "log.console.level = info"
+        # Without a name, each login looks up the host name, and a lost DNS answer stalls all for 5 s.
+        echo "cluster_name = taskwire-tests"
         if [[ $peer ]]; then
             echo "cluster_formation.peer_discovery_backend = classic_config"
             echo "cluster_formation.classic_config.nodes.1 = $peer"
