@@ -41,6 +41,16 @@ TEST_CASE("a stop gives a prefetching consumer nothing that could cross its canc
     CHECK_FALSE(with.message().ran_for);
 }
 
+TEST_CASE("a task that may have crashed starts only when the broker has the earlier acks") {
+    fixture with({.prefetch = 4});
+    const auto first = with.deliver("a");
+    const auto second = with.deliver(origin{0, 0}, task_facts{.marks = {.noted = 1}});
+    CHECK(with.end(first).one<action::settle>().reports_received);
+    CHECK(with.has_no<action::run>());
+    with.tasks.on_ack_received(first, true, with.now);
+    CHECK(with.read().one<action::run>().task == second);
+}
+
 TEST_CASE("a single active consumer takes no task ahead") {
     CHECK(fixture({.prefetch = 4}, {single_active}).one<action::subscribe>().prefetch == 1);
 }

@@ -133,10 +133,11 @@ class Pause(SideJobCase):
         self.proxy.fault = None
         self.assertEqual(worker.stdout.read(4), b"task")
 
-    def test_one_connection_is_enough_to_pause_and_to_find_the_end(self):
+    def test_one_connection_is_enough_to_pause_to_retry_and_to_find_the_end(self):
         self.produce("task")
         self.pause()
-        worker = self.start_as_user('<<"max-connections">> => 1', ".*", "--exit-when-empty", self.queue, "cat")
+        worker = self.start_as_user('<<"max-connections">> => 1', ".*", "--exit-when-empty", "--retry", "100ms",
+                                    self.queue, "--shell", FAILS_ONCE)
         self.hear(worker, "is paused")
         self.until_count(1)
         until(lambda: self.exists(self.queue + ".roll-call"), "the queue of the roll call")
@@ -190,9 +191,12 @@ class SpecialQueues(SideJobCase):
         self.publish(b"task")
         self.until_status(prefetched=1)
 
-    def test_without_the_configure_permission_a_worker_that_fetches_warns(self):
-        self.declare()
-        self.hear(self.start_as_user("", "^$", "--batch", "2", self.queue, "cat"), "single active consumer")
+    def test_without_the_configure_permission_a_worker_that_fetches_warns_and_consumes_in_a_pause(self):
+        self.produce()
+        self.pause()
+        worker = self.start_as_user("", "^$", "--queue", f"{self.queue},{self.failed}", "--", "cat")
+        self.hear(worker, "single active consumer")
+        until(lambda: self.consumers() == 1, "the consumer")
 
 
 class Endings(SideJobCase):
@@ -218,6 +222,17 @@ class Endings(SideJobCase):
         out, _ = self.work("--exit-when-empty", *options, "--shell",
                            'while read -r ticket body; do echo "$body"; echo "task-done $ticket 0"; done', expect=1)
         self.assertEqual((b"".join(out.split()), self.bodies(self.failed)), (b"bcdef", ["a"]))
+
+    def test_a_prefetched_task_that_kills_its_worker_at_once_still_fails(self):
+        self.produce("--queue-type", "classic", *"abcdefgh")
+        handler = 'while read -r ticket body; do [ "$body" = e ] && kill -9 $PPID; echo "task-done $ticket 0"; done'
+        for _ in range(10):
+            until(lambda: self.consumers() == 0, "the return of the tasks")
+            worker = self.start("--exit-when-empty", "--stay-open", "--prefetch", "16", self.queue, "--shell", handler)
+            worker.communicate(timeout=PATIENCE_S)
+            if worker.returncode >= 0:
+                break
+        self.assertEqual((self.count(), self.bodies(self.failed)), (0, ["e"]))
 
 
 if __name__ == "__main__":

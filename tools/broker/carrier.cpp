@@ -89,6 +89,20 @@ asio::awaitable<void> carrier::connect_if_closed() {
     watch_use();
 }
 
+/// Returns null if it has a connection of its own.
+asio::awaitable<client> carrier::connect_or_borrow() {
+    client borrowed;
+    try {
+        co_await connect_if_closed();
+    } catch (const error& fault) {
+        if (fault.code() == reply_code::not_allowed && lend_)
+            borrowed = lend_();
+        if (!borrowed)
+            throw;
+    }
+    co_return borrowed;
+}
+
 /// It tries once more if the connection has been lost since the last turn, or after making room.
 asio::awaitable<void> carrier::open_if_closed() {
     for (bool is_first_try = true; !is_open(); is_first_try = false) {
@@ -96,8 +110,16 @@ asio::awaitable<void> carrier::open_if_closed() {
         publisher_ = {};
         ++generation_;
         lacks_channel_ = false;
-        co_await connect_if_closed();
+        const client borrowed = co_await connect_or_borrow();
+        if (borrowed) {
+            const table server = co_await borrowed.server_properties();
+            version_ = version_of(server);
+            publisher_state_ = std::make_shared<connection_state>();
+            publisher_ = co_await borrowed.open_publisher();
+            co_return;
+        }
         publisher_state_ = state_;
+        version_ = version_of(connection_.server_properties());
         try {
             publisher_ = co_await publisher::open(connection_);
             co_return;
@@ -176,7 +198,7 @@ asio::awaitable<got> carrier::get(std::string_view queue,
 asio::awaitable<broker_version> carrier::version() {
     const turn alone = co_await take_turn(true);
     co_await open_if_closed();
-    co_return version_of(connection_.server_properties());
+    co_return version_;
 }
 
 asio::awaitable<channel> carrier::open_channel() {

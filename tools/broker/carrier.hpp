@@ -5,6 +5,7 @@
 #include <io/wake_up.hpp>
 #include <task_format/message_copy.hpp>
 
+#include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>
 #include <taskwire/publisher.hpp>
 
@@ -81,6 +82,8 @@ class carrier {
     void on_channel_limit(std::function<asio::awaitable<void>()> make_room) {
         make_room_ = std::move(make_room);
     }
+    /// If the broker refuses the connection, `lend` may return a client to use instead.
+    void on_connection_limit(std::function<client()> lend) { lend_ = std::move(lend); }
     /// Deletes a queue that the tool can do without, and returns true, if there is one.
     using queue_reclaimer = std::function<asio::awaitable<bool>()>;
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
@@ -127,6 +130,7 @@ class carrier {
     bool is_connected() const { return connection_ && !state_->is_lost; }
     bool is_open() const { return publisher_ && !publisher_state_->is_lost; }
     asio::awaitable<void> connect_if_closed();
+    asio::awaitable<client> connect_or_borrow();
     connection release_connection();
     void watch_use();
     asio::awaitable<void> open_if_closed();
@@ -137,6 +141,8 @@ class carrier {
     std::shared_ptr<connection_state> state_;
     publisher publisher_;                               // null while there is no channel
     std::shared_ptr<connection_state> publisher_state_; // of that channel's connection
+    broker_version version_;                            // the same
+    std::function<client()> lend_;
     queue_reclaimer reclaim_;
     std::function<asio::awaitable<void>()> make_room_;
 

@@ -61,12 +61,10 @@ class declaration {
     queue_traits traits(bool is_complete) const {
         const auto single = arguments_.find("x-single-active-consumer");
         const auto type = arguments_.find("x-queue-type");
-        const auto length = arguments_.find("x-max-length");
         return {.is_auto_delete = is_auto_delete_,
                 .expires = expires_,
                 .has_single_active_consumer = single && single->as_bool().value_or(false),
                 .is_quorum = type && type->as_string() == "quorum",
-                .length_max = length ? length->as_integer() : std::nullopt,
                 .is_complete = is_complete};
     }
 

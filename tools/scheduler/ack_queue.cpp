@@ -31,7 +31,7 @@ void ack_queue::settle(delivery_number delivery, bool requeues,
 bool ack_queue::is_gathering(time_point now) {
     if (settlements_.empty() || settlements_.size() >= gathered_count_max_)
         return false;
-    if (settlements_.back().reports_received) // a lease or a returned task awaits the answer
+    if (settlements_.back().reports_received) // something awaits the answer
         return false;
     due_at_ = std::min(due_at_, now + gathering_time_max);
     return !actions_.is_due(due_at_, now);
@@ -47,6 +47,13 @@ void ack_queue::flush() {
     forgotten_.clear();
 }
 
+bool ack_queue::request_receipts() {
+    for (action::settle& each : settlements_)
+        if (!std::exchange(each.reports_received, true))
+            receipts_.insert(each.delivery);
+    return receipts_.empty();
+}
+
 std::optional<awaited_ack> ack_queue::on_sent(delivery_number delivery) {
     const auto found = awaited_.find(delivery);
     if (found == awaited_.end())
@@ -56,7 +63,9 @@ std::optional<awaited_ack> ack_queue::on_sent(delivery_number delivery) {
     return std::move(awaited_.extract(found).mapped());
 }
 
-awaited_ack ack_queue::on_received(delivery_number delivery) {
+std::optional<awaited_ack> ack_queue::on_received(delivery_number delivery) {
+    if (receipts_.erase(delivery) > 0)
+        return std::nullopt;
     awaited_ack result = std::move(awaited_.extract(delivery).mapped());
     return_count_ -= std::holds_alternative<return_ack>(result) ? 1 : 0;
     return result;

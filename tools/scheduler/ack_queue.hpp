@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <variant>
 #include <vector>
 
@@ -41,10 +42,14 @@ class ack_queue {
     /// acknowledgement would cost more than the task.
     bool is_gathering(time_point now);
     void flush();
+    /// Asks for proof that the broker has the settlements that wait here. Returns true if no such
+    /// proof is outstanding.
+    bool request_receipts();
 
     /// Returns nothing if on_received() came first.
     std::optional<awaited_ack> on_sent(delivery_number delivery);
-    awaited_ack on_received(delivery_number delivery);
+    /// Returns nothing if only request_receipts() has asked.
+    std::optional<awaited_ack> on_received(delivery_number delivery);
     /// True until the broker has the settlements of all tasks that were handed back.
     bool awaits_return() const { return return_count_ > 0; }
 
@@ -55,6 +60,7 @@ class ack_queue {
     std::vector<action::forget> forgotten_;
     time_point due_at_ = never;
     std::map<delivery_number, awaited_ack> awaited_;
+    std::set<delivery_number> receipts_;
     std::size_t return_count_ = 0;
 };
 

@@ -48,6 +48,12 @@ bool scheduler::may_start(const task& first, bool has_planned) {
         return false;
     if (!first.is_counted && of.awaits_pause_check)
         return false;
+    // If this task kills the worker again, it must be among the first that the broker redelivers;
+    // see crash_evidence. So the tasks before it have to be settled.
+    const bool may_have_crashed = first.facts.marks.is_redelivered || first.crashes.count > 0;
+    if (options_.prefetches() && may_have_crashed &&
+        (!acks_.request_receipts() || is_handing_back()))
+        return false;
     const bool may_grow = may_share_run(first) && !drain_.is_on &&
                           of.waiting.size() < std::min(batch_size(queue), task_limit());
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||

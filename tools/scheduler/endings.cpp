@@ -264,8 +264,8 @@ void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_
 
 void scheduler::on_ack_received(delivery_number delivery, bool is_certain, time_point now) {
     now_ = now;
-    const awaited_ack ack = acks_.on_received(delivery);
-    if (const auto* replaced = std::get_if<lease_ack>(&ack))
+    const std::optional<awaited_ack> ack = acks_.on_received(delivery);
+    if (const auto* replaced = ack ? std::get_if<lease_ack>(&*ack) : nullptr)
         on_original_settled(replaced->lease, is_certain);
     update();
 }

@@ -1,8 +1,5 @@
 #pragma once
 
-#include <cstdint>
-#include <optional>
-
 namespace taskwire::tools {
 
 /// The properties of a queue that restrict how it may be read.
@@ -11,7 +8,6 @@ struct queue_traits {
     bool expires = false;        // it is deleted after some time without a consumer
     bool has_single_active_consumer = false;
     bool is_quorum = false;
-    std::optional<std::uint64_t> length_max = {};
     /// False if the queue may have further properties, which could not be read.
     bool is_complete = true;
 

@@ -21,17 +21,34 @@ constexpr std::size_t refusal_size_max = 140;
 } // namespace
 
 connections::connections(const strand& executor, const connect_options& control,
-                         const worker_options& options, const scheduling::scheduler& tasks)
+                         const worker_options& options, const scheduling::scheduler& tasks,
+                         reporter& log)
     : strand_(executor),
       tasks_(tasks),
+      log_(log),
       control_(executor, control),
       may_overflow_(std::ranges::any_of(options.queues, [&control](const queue_choice& each) {
           return refusal_may_overflow(each.name, control, refusal_size_max);
       })) {
+    control_.on_connection_limit([this] { return lend_main(); });
     control_.on_channel_limit([this] {
         release_channels();
         return await_closed_channels();
     });
+}
+
+/// Workers that use up a limit on connections would otherwise wait for each other for ever. It
+/// first gives the others time to close their idle control connections.
+client connections::lend_main() {
+    const auto now = clock::now();
+    if (std::exchange(last_refusal_, now) + control_pause < now)
+        first_refusal_ = now;
+    if (now < first_refusal_ + control_idle_time || !tasks_.awaits_any_confirm())
+        return {};
+    log_.warning_once(
+        "the broker refuses a second connection, so the worker publishes on its first; "
+        "a memory or disk alarm will now hold up all of its tasks");
+    return main_;
 }
 
 bool connections::may_use_main() const {

@@ -2,6 +2,7 @@
 
 #include <broker/carrier.hpp>
 #include <broker/side_channel.hpp>
+#include <console/reporter.hpp>
 #include <scheduler/scheduler.hpp>
 #include <worker/options/options.hpp>
 
@@ -21,21 +22,22 @@ enum class request_risk {
     always,         // see refusal_may_overflow
 };
 
-/// A worker's two connections. The main connection holds the tasks and never publishes, so that a
-/// broker alarm cannot block acknowledgements. The control connection is open only while in use.
+/// A worker's two connections. The main connection holds the tasks. It publishes only as a last
+/// resort, because a broker alarm could then block acknowledgements. The control connection is open
+/// only while it is in use.
 ///
 /// This class decides where a service gets its channel. RabbitMQ closes a connection that exceeds
 /// a limit on channels, so services open none on the main connection while a task is running,
 /// unless the control connection is unusable. Once a limit has been reached, they give up their
 /// channels for good and share that of the copies.
-/// *Lifetimes*: it must outlive its coroutines; the scheduler is borrowed.
+/// *Lifetimes*: it must outlive its coroutines; the scheduler and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class connections {
   public:
     static constexpr std::chrono::seconds control_idle_time{5};
 
     connections(const strand& executor, const connect_options& control,
-                const worker_options& options, const scheduling::scheduler& tasks);
+                const worker_options& options, const scheduling::scheduler& tasks, reporter& log);
     connections(const connections&) = delete;
     connections& operator=(const connections&) = delete;
     ~connections() = default;
@@ -64,16 +66,20 @@ class connections {
   private:
     using clock = std::chrono::steady_clock;
 
+    client lend_main();
     clock::time_point release_channels();
     asio::awaitable<side_channel> open_own_channel(request_risk risk);
 
     strand strand_;
     const scheduling::scheduler& tasks_;
+    reporter& log_;
     client main_;
     carrier control_;
     bool may_overflow_;
     std::vector<std::function<void()>> releases_;
     std::optional<clock::time_point> short_since_;
+    clock::time_point first_refusal_ = {}; // of a series, of the control connection
+    clock::time_point last_refusal_ = clock::time_point::min();
     clock::time_point control_avoided_until_ = {};
 };
 

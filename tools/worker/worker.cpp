@@ -66,7 +66,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
       scheduler_(make_scheduler_options(options)),
-      over_(strand_, make_carrier_options(to, say), options, scheduler_),
+      over_(strand_, make_carrier_options(to, say), options, scheduler_, say),
       counter_(over_),
       queues_(make_queues()),
       lifecycle_(scheduler_, make_lifecycle_options(options), clock::now()),
@@ -81,7 +81,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       supervisor_(parts_, [this](const advice& why) { fail(why); }),
       sampler_(parts_),
       monitor_(parts_, sampler_),
-      empty_check_(parts_, supervisor_),
+      empty_check_(parts_),
       changed_(strand_),
       alarm_(strand_) {
     for (const work_queue& each : queues_)

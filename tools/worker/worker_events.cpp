@@ -88,7 +88,10 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
     if (const auto* lost = std::get_if<client_event::lost>(&event)) {
-        over_.make_room(error(failure{lost->why.code, std::make_shared<close_reason>(lost->why)}));
+        const error cause(failure{lost->why.code, std::make_shared<close_reason>(lost->why)});
+        over_.make_room(cause);
+        if (is_channel_limit(cause))
+            say_.warning_once(advise(cause, context_).remedy);
         for (pause_watch& each : pauses_)
             each.on_disconnected();
         for (roll_call_responder& each : responders_)
@@ -155,8 +158,6 @@ void worker::watch_lifecycle() {
 
 void worker::execute(const scheduling::lifecycle_event& what) {
     using said = scheduling::lifecycle_event_kind;
-    if (what.kind == said::empty)
-        empty_check_.report_unseen_retries();
     switch (what.kind) {
     case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);

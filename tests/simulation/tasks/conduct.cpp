@@ -179,7 +179,8 @@ void conduct::see(const action::terminate& what) {
 void conduct::see(const action::settle& what) {
     delivered& known = hand_.at(what.delivery);
     // A settlement that was held back goes out, and fails, as soon as its channel is lost.
-    const bool may_be_held_back = (is_draining_ || options_.prefetches()) &&
+    const bool may_await_cancel = queues_[0].is_paused || time_.now() <= queues_[0].resumed_at + 2s;
+    const bool may_be_held_back = (is_draining_ || may_await_cancel || options_.prefetches()) &&
                                   std::exchange(known.lost_at, never) == time_.now();
     check(std::exchange(known.is_open, false) || may_be_held_back,
           "a delivery is settled once, while its channel lives");

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include <scheduler/scheduler.hpp>
@@ -38,7 +39,10 @@ class conduct {
     void on_deleted(std::size_t queue);
     /// Of one channel, for an acknowledgement that was late; else of the connection.
     void on_loss(const std::optional<tools::scheduling::origin>& channel);
-    void on_paused(std::size_t queue, bool is_paused) { queues_[queue].is_paused = is_paused; }
+    void on_paused(std::size_t queue, bool is_paused) {
+        if (std::exchange(queues_[queue].is_paused, is_paused))
+            queues_[queue].resumed_at = time_.now();
+    }
     void on_stop() { is_stopped_ = true; }
 
     // actions
@@ -97,6 +101,7 @@ class conduct {
         std::uint64_t failure_count = 0; ///< that the breaker counts, since the last success
         time_point failed_at = {};       ///< the last of them
         bool is_paused = false;
+        time_point resumed_at = {};
     };
 
     void see_begin(number task_number, const tools::scheduling::action::run& what);

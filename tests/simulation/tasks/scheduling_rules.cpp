@@ -335,6 +335,13 @@ void scheduling_rules::check_ready_task(std::size_t queue, time_point ready_at) 
 void scheduling_rules::check_idle_slot(std::size_t queue, time_point ready_at) const {
     if (is_draining_ || has_suspect() || (expects_suspects_ && !hand_.empty()))
         return;
+    const auto may_have_crashed = [this, queue](const held_task& each) {
+        return each.from.queue == queue && each.is_waiting() &&
+               (each.is_redelivered || book_.lost_runs(each.task) > 0);
+    };
+    if (options_.prefetches() && holds(may_have_crashed) &&
+        holds([](const held_task& each) { return each.is_leaving; }))
+        return; // it waits until the tasks before it are settled
     const auto is_delayed = [](const held_task& each) { return each.is_delayed && !each.slot; };
     if (options_.rate.interval.count() > 0 && holds(is_delayed))
         return; // such a task has reserved the next start, too

@@ -216,7 +216,7 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
         const bool is_forbidden = fault.code() == reply_code::access_refused;
         if (!is_forbidden && fault.code() != reply_code::precondition_failed)
             throw;
-        refusal = advise(fault, context(queue));
+        refusal = advise(fault, context(is_forbidden ? queue : queues_.work));
         if (is_forbidden)
             refusal->remedy =
                 fmt::format("an administrator can declare it: see taskwire topology --print ctl {}",

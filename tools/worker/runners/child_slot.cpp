@@ -208,7 +208,9 @@ void child_slot::execute(child_action::check_deadlock /*request*/) {
         reader && reader->is_deadlocked && !context_.family->may_have_orphans();
     if (run_) {
         run_->diagnosis = is_deadlocked ? diagnose(*reader) : "";
-        run_->reading_count = reader ? run_->reading_count + 1 : 0;
+        const bool may_be_starting =
+            context_.options.start_allowance.count() > 0 && !supervisor_.has_answered();
+        run_->reading_count = reader && !may_be_starting ? run_->reading_count + 1 : 0;
         if (reader && run_->reading_count == suspicious_reading_count) {
             context_.log.warning_once("reads stdin",
                                       diagnose(*reader) +

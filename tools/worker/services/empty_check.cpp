@@ -11,8 +11,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-constexpr std::chrono::milliseconds blockage_check_interval{250};
-
 advice advise_on_check(const work_queue& queue, const error& refusal) {
     return {"cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
             fmt::format("to print the required permissions: taskwire topology --print ctl {}",
@@ -22,11 +20,8 @@ advice advise_on_check(const work_queue& queue, const error& refusal) {
 
 } // namespace
 
-empty_check::empty_check(const service_context& context, queue_supervisor& supervisor)
-    : service(context.executor),
-      context_(context),
-      supervisor_(supervisor),
-      expected_(context.queues.size()) {}
+empty_check::empty_check(const service_context& context)
+    : service(context.executor), context_(context), expected_(context.queues.size()) {}
 
 // --- retries that the broker holds back
 
@@ -44,46 +39,46 @@ void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& t
 
 asio::awaitable<void> empty_check::run() {
     while (!is_stopped()) {
-        for (const work_queue& each : context_.queues) {
-            const auto now = clock::now();
-            if (now < expected_[each.number].watch_from(now))
-                continue;
-            const bool holds_back = co_await is_blocked(each);
-            if (holds_back)
-                expected_[each.number].on_blocked(now);
-        }
+        for (const work_queue& each : context_.queues)
+            if (context_.outages.is_connected() &&
+                expected_[each.number].needs_samples_from() <= clock::now())
+                co_await sample(each);
         auto next = clock::time_point::max();
         for (const expected_retries& each : expected_)
-            next = std::min(next, each.watch_from(clock::now()));
+            next = std::min(next, each.needs_samples_from());
         is_watching_ = next <= clock::now();
-        co_await sleep_until(is_watching_ ? clock::now() + blockage_check_interval : next);
+        co_await sleep_until(is_watching_ ? clock::now() + expected_retries::sample_interval
+                                          : next);
     }
 }
 
-/// A retry may still get into a full queue, and then reach another consumer. So only a queue's sole
-/// consumer can tell that it is missing. AMQP does not show the length limit of a policy.
-asio::awaitable<bool> empty_check::is_blocked(const work_queue& queue) {
+asio::awaitable<void> empty_check::sample(const work_queue& queue) {
+    expected_retries& expected = expected_[queue.number];
     if (queue.loss || context_.outages.awaits_queue(queue.name))
-        co_return true;
+        co_return expected.on_sample(std::nullopt, clock::now());
+    const std::uint64_t delivered = queue.delivery_count;
     try {
         const queue_counts counts = co_await context_.counter.read(queue.name);
-        if (counts.ready == 0 || counts.consumers > context_.intake.consumer_count(queue.number))
-            co_return false;
-        co_await supervisor_.complete_traits(queue.number);
-        co_return counts.ready >= queue.traits.length_max.value_or(scheduling::unlimited);
+        const std::size_t own = context_.intake.consumer_count(queue.number) +
+                                context_.intake.lingering_consumer_count(queue.number);
+        const std::size_t on_the_way = scheduling::saturating_sub(
+            context_.tasks.options().prefetch, context_.tasks.held_tasks().size());
+        expected.on_sample(
+            {{counts.ready, delivered, queue.delivery_count + on_the_way, counts.consumers > own}},
+            clock::now());
     } catch (const error& fault) {
-        co_return is_away(fault);
+        if (is_away(fault))
+            expected.on_sample(std::nullopt, clock::now());
     }
 }
 
-asio::awaitable<bool> empty_check::are_retries_back(const work_queue& queue) {
+/// Call it when the queue is empty, and no delivery is on its way.
+bool empty_check::are_retries_back(const work_queue& queue) {
     expected_retries& expected = expected_[queue.number];
-    const std::size_t count = expected.held_back_count();
+    expected.on_sample({{0, queue.delivery_count, queue.delivery_count}}, clock::now());
+    const std::size_t count = expected.held_back_count(clock::now());
     if (count == 0)
-        co_return true;
-    const queue_counts counts = co_await context_.counter.read(queue.name);
-    if (counts.consumers > context_.intake.consumer_count(queue.number)) // they may have got them
-        co_return true;
+        return true;
     const std::string which =
         count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
     if (expected.give_up(clock::now()) > 0) {
@@ -91,25 +86,13 @@ asio::awaitable<bool> empty_check::are_retries_back(const work_queue& queue) {
             fmt::format("{} due for a retry, but did not return to the queue", which),
             "to check the queues: rabbitmqctl list_queues name messages");
         has_lost_tasks_ = true;
-        co_return true;
+        return true;
     }
     context_.log.warning_once(
         fmt::format("waiting: {} due for a retry, but '{}' was full or unavailable; the broker "
                     "tries again every three minutes",
                     which, queue.name));
-    co_return false;
-}
-
-void empty_check::report_unseen_retries() const {
-    for (const work_queue& each : context_.queues) {
-        if (const std::size_t count = expected_[each.number].count(); count > 0) {
-            context_.log.info(fmt::format("{} of '{}' did not come back to this worker; that is "
-                                          "normal if the queue has other "
-                                          "workers, and otherwise a policy may limit its length",
-                                          count == 1 ? "1 retry" : fmt::format("{} retries", count),
-                                          each.name));
-        }
-    }
+    return false;
 }
 
 // --- whether tasks are left
@@ -128,7 +111,7 @@ asio::awaitable<empty_check::finding> empty_check::check() {
                 if (next == step::retry_queues)
                     is_empty = co_await are_retry_queues_empty(each);
                 else if (next == step::held_back)
-                    is_empty = co_await are_retries_back(each);
+                    is_empty = are_retries_back(each);
                 else
                     is_empty = co_await is_queue_empty(each, next == step::proof);
             } catch (const error& fault) { // consumers and fetchers report their own errors

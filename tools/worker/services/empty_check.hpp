@@ -1,7 +1,6 @@
 #pragma once
 
 #include <worker/services/expected_retries.hpp>
-#include <worker/services/queue_supervisor.hpp>
 #include <worker/services/service.hpp>
 #include <worker/services/service_context.hpp>
 
@@ -11,8 +10,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Finds out for --exit-when-empty whether any task is left. As a service, it notes whether a queue
-/// is full or unavailable when this worker's retries are due; see expected_retries.
+/// Finds out for --exit-when-empty whether any task is left. As a service, it samples the queues
+/// while this worker's retries are due; see expected_retries.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class empty_check : public service {
@@ -22,7 +21,7 @@ class empty_check : public service {
         std::optional<advice> refusal = {}; // the user may not see it, so it will never be empty
     };
 
-    empty_check(const service_context& context, queue_supervisor& supervisor);
+    explicit empty_check(const service_context& context);
 
     asio::awaitable<void> run();
     /// `retried` is an event of that kind.
@@ -31,19 +30,16 @@ class empty_check : public service {
 
     /// Whether no task is in a work queue or a retry queue, nor on its way between them.
     asio::awaitable<finding> check();
-    /// Call it when the worker exits because its queues are empty.
-    void report_unseen_retries() const;
     /// True if retries that were held back have not returned.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
-    asio::awaitable<bool> is_blocked(const work_queue& queue);
+    asio::awaitable<void> sample(const work_queue& queue);
     asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
     asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
-    asio::awaitable<bool> are_retries_back(const work_queue& queue);
+    bool are_retries_back(const work_queue& queue);
 
     const service_context& context_;
-    queue_supervisor& supervisor_;
     std::vector<expected_retries> expected_; // by queue
     bool is_watching_ = false;               // run() wakes by itself
     bool has_lost_tasks_ = false;

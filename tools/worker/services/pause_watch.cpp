@@ -64,6 +64,7 @@ void pause_watch::on_delivery() {
 
 asio::awaitable<void> pause_watch::run() {
     scheduling::backoff backoff = make_read_backoff();
+    is_wanted_ = is_wanted_ || context_.over.is_short_of_channels(); // to see whether one is left
     while (!is_stopped()) {
         // A channel cannot be borrowed while a task waits on it, so then the check comes first.
         const bool polls = is_paused() || borrows_channel_;

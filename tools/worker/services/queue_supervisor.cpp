@@ -93,6 +93,11 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
 
 asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
     work_queue& of = queues_[queue];
+    if (!of.traits.is_complete && queues_.size() > 1 &&
+        states_[queue].reopen_at == scheduling::never) {
+        of.traits.expires = true; // it may, now that no fetch renews it
+        driver_.call(&scheduler::open_queue, queue, of.traits);
+    }
     if (of.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
         depends_on_traits(options_))
         co_return;
@@ -112,12 +117,13 @@ void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
     if (obstacle.empty())
         return;
     const bool fetches = queues_.size() > 1 || options_.batch_size;
-    log_.warning_once(fmt::format("cannot read the properties of queue '{}': {}; {}",
-                                  queues_[queue].name, obstacle,
-                                  fetches ? "if it has a single active consumer, is auto-delete or "
-                                            "expires, give it a worker of its own without --batch"
-                                          : "in case it is auto-delete or expires, the worker "
-                                            "keeps a consumer, which holds the next task"));
+    log_.warning_once(fmt::format(
+        "cannot read the properties of queue '{}': {}; {}", queues_[queue].name, obstacle,
+        fetches ? "if it has a single active consumer its tasks can overlap, and if it is "
+                  "auto-delete or expires the broker can delete it; a worker with one queue and no "
+                  "--batch is safe for such a queue"
+                : "in case it is auto-delete or expires, the worker keeps a consumer, which holds "
+                  "the next task"));
 }
 
 // --- trouble

@@ -28,8 +28,9 @@ class queue_supervisor : public service {
 
     asio::awaitable<void> run();
 
-    /// Reads the traits that a plain worker has not needed so far. Without them the scheduler keeps
-    /// a consumer, because the broker may delete a queue that has none.
+    /// Call it when the worker stops taking the queue's tasks for a while, because the broker may
+    /// delete an unused queue. It reads the traits that a plain worker has not needed so far. If
+    /// they stay unknown, the queue keeps a consumer.
     asio::awaitable<void> complete_traits(std::size_t queue);
     void warn_of_unknown_traits(std::size_t queue);
 
