@@ -6,6 +6,15 @@ namespace taskwire {
 
 namespace {
 
+/// These reorder the text around them. Source: Unicode, the property Bidi_Control.
+bool is_bidirectional_control(std::string_view character) {
+    char32_t code = static_cast<unsigned char>(character[0]) & (0x7fU >> character.size());
+    for (const char each : character.substr(1))
+        code = (code << 6U) | (static_cast<unsigned char>(each) & 0x3fU);
+    return code == 0x061c || code == 0x200e || code == 0x200f ||
+           (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
 /// Bytes of the character at the front; 0 when it must not reach a terminal: a control character of
 /// ASCII, one of U+0080 to U+009F, which are ESC sequences in one character, or invalid UTF-8.
 /// Source: ECMA-48, 5.3; RFC 3629, section 4.
@@ -26,7 +35,7 @@ std::size_t printable_size(std::string_view text) {
     for (std::size_t at = 2; at < size; ++at)
         if ((octet(at) & 0xc0U) != 0x80)
             return 0;
-    return size;
+    return is_bidirectional_control(text.substr(0, size)) ? 0 : size;
 }
 
 } // namespace

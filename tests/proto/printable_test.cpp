@@ -19,6 +19,12 @@ TEST_CASE("what is printed holds no character that drives a terminal") {
                     "31m\x9d") == "?31m?");
 }
 
+TEST_CASE("bidirectional controls are not printed") {
+    CHECK(printable("a\u202eb\u202c") == "a???b???");
+    CHECK(printable("\u2066\u2069\u200e\u200f\u061c") == std::string(14, '?'));
+    CHECK(printable("\u05d0\u200d\u202f") == "\u05d0\u200d\u202f"); // a letter, a joiner, a space
+}
+
 TEST_CASE("letters of all languages are printed") {
     CHECK(printable("\xc2\xa0\xc2\xbf\xc3\xa9") == "\xc2\xa0\xc2\xbf\xc3\xa9");
     CHECK(printable("\xe2\x80\xa6 \xe6\x97\xa5") == "\xe2\x80\xa6 \xe6\x97\xa5");
