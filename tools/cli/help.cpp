@@ -88,6 +88,8 @@ std::string render_short_help(const command_table& table) {
         const option& row = *table.find(name);
         result += render_option(row, row.short_help());
     }
+    if (!table.help.caution.empty())
+        result.append("\n").append(table.help.caution);
     return result + fmt::format("\nRun '{} --help' for all options and the exit statuses.\n",
                                 table.command());
 }

@@ -67,6 +67,7 @@ struct command_help {
     std::vector<std::string_view> description = {}; // paragraphs
     std::vector<std::string_view> common_options = {}; // the long names of those that -h shows
     std::vector<help_row> statuses = {};
+    std::string_view caution = {}; // whole lines, which -h shows below the options
 };
 
 /// The command line of a subcommand.
@@ -80,6 +81,9 @@ struct command_table {
     std::vector<std::string> actions = {}; // operands that a shell offers
     /// The second operand begins a command, which has options of its own.
     bool ends_with_command = false;
+    /// An option that means something else to the owner of `section`. Only the command line sets
+    /// it.
+    std::string_view homonym = {};
 
     /// "taskwire worker"
     std::string command() const { return name.empty() ? "taskwire" : "taskwire " + name; }

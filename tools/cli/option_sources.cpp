@@ -26,7 +26,7 @@ option_values read_environment(const command_table& table) {
     for (const option* each : table.options()) {
         const std::string variable = environment_name(*each);
         const char* value = each->is_built_in() ? nullptr : std::getenv(variable.c_str());
-        if (value != nullptr && *value != '\0')
+        if (value != nullptr && *value != '\0' && each->long_name() != table.homonym)
             result[each->long_name().substr(2)].push_back({value, "$" + variable});
     }
     return result;
@@ -37,7 +37,7 @@ option_values read_config(const command_table& table, const std::string& path,
     option_values result;
     for (const config_entry& entry : read_config_file(path, table.section, warnings)) {
         const option* known = table.find("--" + entry.name);
-        if (known == nullptr && table.shares_section())
+        if (known == nullptr ? table.shares_section() : known->long_name() == table.homonym)
             continue;
         if (known == nullptr || known->is_built_in()) {
             const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";
