@@ -94,7 +94,8 @@ taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(status
-    SOURCES roll_caller.cpp status_reader.cpp status_text.cpp top_view.cpp trend.cpp
+    SOURCES completion.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp status_text.cpp
+        top_view.cpp trend.cpp
     USES taskwire_tools_broker)
 
 # The subcommands. None sees another.
@@ -136,11 +137,12 @@ taskwire_add_room(failed
         options.cpp result.cpp run.cpp selection.cpp
     USES taskwire_tools_browse)
 taskwire_add_room(admin
-    SOURCES move.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp top.cpp work_queue_pass.cpp
+    SOURCES delete.cpp move.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp
+        top.cpp wait.cpp work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp run.cpp unused_rungs.cpp
-    USES taskwire_tools_broker)
+    USES taskwire_tools_browse)
 taskwire_add_room(bench
     SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp
         producer_lane.cpp report.cpp run.cpp stamp.cpp verifier.cpp

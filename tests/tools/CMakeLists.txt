@@ -63,8 +63,8 @@ target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_too
 taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
 # The help texts in the repository are those that the program prints.
-foreach(subcommand IN ITEMS producer worker status top peek move purge pause resume failed topology
-        check bench)
+foreach(subcommand IN ITEMS producer worker status top wait peek move purge delete pause resume
+        failed topology check bench)
     taskwire_add_test(tools.help-${subcommand} fast
         COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
             ${PROJECT_SOURCE_DIR}/tools/help/${subcommand}.txt)
@@ -110,7 +110,8 @@ add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
-    SUITES delay policies result_faults rights scheduling side_jobs status steering topology)
+    SUITES company delay policies result_faults rights scheduling side_jobs status steering
+        topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}

@@ -1,4 +1,4 @@
-"""What the tests of status, top, peek, move, purge, pause and resume share."""
+"""What the tests of the operating commands share."""
 import json
 import os
 import subprocess

@@ -1,5 +1,6 @@
 #include "delivered.hpp"
 
+#include <browse/copies.hpp>
 #include <browse/run_marks.hpp>
 #include <failed/copies.hpp>
 #include <failed/failed_task.hpp>
@@ -143,7 +144,7 @@ TEST_SUITE("failed task") {
     TEST_CASE("a copy that stays tells the same") {
         for (const table& headers : {notes(), deaths()}) {
             const delivery before = delivered(headers);
-            const message_copy copy = copy_to_keep(before, "guest");
+            const message_copy copy = browse::copy_to_keep(before, "guest");
             CHECK(to_json(describe(delivered_with(copy.properties()))) ==
                   to_json(describe(before)));
         }

@@ -1,3 +1,5 @@
+#include <status/completion.hpp>
+#include <status/refusal_cache.hpp>
 #include <status/status_text.hpp>
 #include <status/top_view.hpp>
 
@@ -93,6 +95,59 @@ TEST_CASE("the screen fits a terminal of any size") {
                 return column_count(each) <= width && each.find('\x1b') == std::string::npos;
             }));
         }
+    }
+}
+
+TEST_CASE("a small screen shows the queues in trouble, with their state") {
+    top_state state{.queues = std::vector(30, mails(5, 0)), .trends = std::vector<trend>(30)};
+    state.queues[28].is_paused = true;
+    state.queues[29] = {.queue = std::string(60, 'q'), .state = queue_state::unavailable};
+    for (const std::size_t width : {30U, 60U, 100U}) {
+        const std::vector<std::string> lines = render_screen(state, {width, 10}, false);
+        CHECK(lines.at(3).ends_with(" unavailable"));
+        CHECK(lines.at(4).ends_with(" paused"));
+    }
+    CHECK(render_screen(state, {200, 50}, false).at(3).ends_with(" active"));
+}
+
+TEST_CASE("work is done when three empty samples agree") {
+    queue_status queue = mails(0, 7);
+    queue.waiting = queue.workers[0].running = 0;
+    completion work;
+    work.add({queue});
+    work.add({queue});
+    CHECK_FALSE(work.is_done());
+    CHECK(work.next_rigor() == rigor::exhaustive);
+    const auto is_done_after = [&](void (*change)(queue_status&)) {
+        completion later = work;
+        queue_status changed = queue;
+        change(changed);
+        later.add({changed});
+        return later.is_done();
+    };
+    CHECK(is_done_after([](queue_status&) {}));
+    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].done; }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].retried; }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].prefetched; }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { of.workers[0].id = "another"; }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { of.retry_queues["new"] = 0; }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { of.waiting.reset(); }));
+    CHECK_FALSE(is_done_after([](queue_status& of) { of.silent_workers = 1; }));
+}
+
+TEST_CASE("a refused question is repeated after a sign of change, but ever more rarely") {
+    const error refusal(failure{make_error_code(reply_code::not_found)});
+    refusal_cache cache;
+    refusal_cache::time_point now;
+    cache.add("q", refusal, now);
+    CHECK(cache.find("q", now + 4min) != nullptr);
+    CHECK(cache.find("q", now + 5min) == nullptr);
+    for (const std::chrono::seconds pause : {0s, 5s, 10s, 20s}) {
+        CHECK(cache.suspect("q"));
+        now += pause;
+        CHECK(cache.find("q", now - 1ms) != nullptr);
+        CHECK(cache.find("q", now) == nullptr);
+        cache.add("q", refusal, now);
     }
 }
 

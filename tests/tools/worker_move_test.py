@@ -11,10 +11,13 @@ from scripted_broker import ACK, PUBLISH, RETURN, Server, content, method, short
 
 
 class Move(AdminCase):
+    rungs_ms = (3_600_000,)
+
     def setUp(self):
         super().setUp()
         self.target = self.queue + "-target"
         self.addCleanup(self.channel.queue_delete, self.target)
+        self.addCleanup(self.channel.queue_delete, self.target + ".failed")
 
     def test_all_properties_stay(self):
         properties = {"content_type": "a/b", "content_encoding": "x", "delivery_mode": 1, "priority": 3,
@@ -26,6 +29,7 @@ class Move(AdminCase):
         self.assertIn("1 moved", self.taskwire("move", "-n", "1", self.queue, self.target)[1])
         _, moved, body = self.take(self.target)
         del moved.headers["taskwire-sequence"]
+        properties["headers"] |= {"task-exchange": "", "task-routing-key": self.queue}
         self.assertEqual(({name: getattr(moved, name) for name in properties}, body), (properties, b"\0\xff"))
         self.assertFalse(self.take()[0].redelivered)
 
@@ -45,6 +49,40 @@ class Move(AdminCase):
         self.until_count(200)
         self.assertEqual(sorted(self.bodies() + self.bodies(self.target), key=int), numbers)
 
+    def test_a_target_that_drops_tasks_stops_it(self):
+        self.given(*[b"task"] * 300)
+        for limit, said, left in ((10, "no task is lost", 300), (150, "up to 1 of its oldest", 150)):
+            self.channel.queue_delete(self.target)
+            self.channel.queue_declare(self.target, durable=True, arguments={"x-max-length": limit})
+            self.assertIn(said, self.taskwire("move", self.queue, self.target, expect=75)[1])
+            self.until_count(left)
+
+    def test_it_says_when_consumers_hide_what_the_target_drops(self):
+        self.given(b"task")
+        self.channel.queue_declare(self.target, durable=True, arguments={"x-max-length": 10})
+        self.connection.channel().basic_consume(self.target, lambda *_: None)
+        self.assertIn("cannot check", self.taskwire("move", self.queue, self.target)[1])
+
+    def test_the_origin_and_the_redelivered_mark_survive_a_move_aside_and_back(self):
+        self.declare()
+        self.channel.queue_bind(self.queue, "amq.topic", self.queue + ".*")
+        self.channel.basic_publish("amq.topic", self.queue + ".paid", b"task")
+        self.channel.basic_nack(self.channel.basic_get(self.queue)[0].delivery_tag)
+        self.until_count(1)
+        self.taskwire("move", "--create", self.queue, self.target)
+        self.taskwire("move", self.target, self.queue)
+        out = self.work("--once", self.queue, "--shell", "echo $TASK_EXCHANGE $TASK_ROUTING_KEY $TASK_REDELIVERED")[0]
+        self.assertEqual(out.decode(), f"amq.topic {self.queue}.paid 1\n")
+
+    def test_it_says_how_to_take_delayed_tasks_along(self):
+        self.produce("--delay", "90m", "later")
+        said = self.taskwire("move", "--create", self.queue, self.target)[1]
+        self.assertIn("1 task waiting", said)
+        self.taskwire(*said.splitlines()[-1].split()[1:])
+        moved = self.take(self.target)[1]
+        self.assertEqual((moved.expiration, "task-not-before" in moved.headers, "x-death-due-in" in moved.headers),
+                         (None, True, False))
+
     def test_a_task_that_the_target_returns_stays(self):
         """As if the target were deleted after move has checked it. The broker confirms a returned message, too."""
         def return_and_confirm(channel):
@@ -63,8 +101,7 @@ class Move(AdminCase):
 
 class Peek(AdminCase):
     def test_a_task_whose_copy_is_nacked_stays(self):
-        """A requeue takes the queue over its limit, so it is still full while peek holds a task. Beside
-        a consumer, peek cannot check its copies by counting."""
+        """A requeue takes the queue over its limit, so it is still full while peek holds a task."""
         self.channel.queue_declare(self.queue, durable=True,
                                    arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
         self.channel.confirm_delivery()
@@ -78,7 +115,7 @@ class Peek(AdminCase):
         self.publish(b"b")
         self.channel.basic_nack(first.delivery_tag)
         self.until_count(2)
-        self.taskwire("peek", "-n", "1", self.queue)
+        self.taskwire("peek", "--copy", "-n", "1", self.queue)
         self.until_count(2)
         self.assertEqual(sorted(self.bodies()), ["a", "b"])
 

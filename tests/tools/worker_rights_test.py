@@ -113,6 +113,16 @@ class Printed(RightsCase):
             self.assertIn(f"{missing} permission", refusal.exception.stderr)
         self.assertEqual(self.count(), 1)
 
+    def test_a_reader_can_wait_but_not_delete(self):
+        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
+        self.declare()
+        self.allow("^$", "^$", ".*")
+        self.tool(taskwire, "wait", self.queue)
+        self.publish(b"task")
+        with self.assertRaises(subprocess.CalledProcessError) as refusal:
+            self.tool(taskwire, "delete", "-y", self.queue)
+        self.assertEqual((refusal.exception.returncode, self.count()), (77, 1))
+
     def takes_a_lease(self):
         gate = Gate(self.folder.name)
         self.tool(worker_support.PRODUCER, self.queue, "task")

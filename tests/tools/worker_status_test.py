@@ -4,13 +4,16 @@
 Usage: worker_status_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $TASKWIRE_OLD_WORKER can name a worker of a release that has no roll call.
 """
+import collections
 import json
 import os
+import pathlib
 import re
 import shlex
 import signal
 import subprocess
 import time
+import uuid
 
 import worker_support
 from admin_support import AdminCase
@@ -82,6 +85,38 @@ class Status(AdminCase):
         gate.await_begun()
         self.until_status(running=2, other_consumers=0)
         gate.let_go()
+
+    def test_a_busy_worker_with_several_queues_is_counted_exactly(self):
+        self.taskwire("producer", "--create", self.queue, input="task\n" * 2000)
+        self.start("-j", "4", "--queue", f"{self.queue},{self.failed}", "--", "sleep", "0.05")
+        self.until_status(workers=1)
+        self.assertEqual([self.status("--within", "20s")["other_consumers"] for _ in range(20)], [0] * 20)
+
+    def test_top_asks_once_for_what_is_missing(self):
+        def errors():
+            end = uuid.uuid4().hex
+            self.exists(end)
+            until(lambda: end in log.read_text(errors="replace"), "the broker's log")
+            return re.findall(rf"no \w+ '({self.queue}\S*)'", log.read_text(errors="replace"))
+
+        log = pathlib.Path(worker_support.BROKER_DIR, "node.log")
+        self.declare()
+        self.taskwire("top", "-n", "7", self.queue)
+        self.assertEqual(set(collections.Counter(errors()).values()), {1})
+
+    def test_top_notices_a_first_worker_and_what_it_creates(self):
+        def until_printed(text):
+            self.assertTrue(any(text in line for line in top.stdout), text)
+
+        self.given(b"1", b"65")
+        top = subprocess.Popen(self.program("top", "-d", "100ms", self.queue), stdout=subprocess.PIPE, text=True)
+        self.addCleanup(self.end, top)
+        until_printed("waiting 0, failed 0, workers 0")
+        self.start("--retry", "1h", self.queue, "--shell", "exit $(cat)")
+        until_printed("waiting 1, failed 1, workers 1")
+        self.taskwire("pause", self.queue)
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+        until_printed("paused")
 
     def test_looking_creates_nothing_and_changes_no_task(self):
         self.assertIn("does not exist", self.taskwire("status", self.queue, expect=78)[1])
@@ -166,6 +201,10 @@ class Top(AdminCase, OwnBrokerCase):
         self.until_shown("RUNNING TASK")
         self.assertNotIn("\x1b", self.tmux("capture-pane", "-p", "-e"))
         self.tmux("send-keys", "C-c")
+        self.until_restored()
+        self.tmux("send-keys", "ulimit -c 0; " + command, "Enter")
+        self.until_shown("RUNNING TASK")
+        self.tmux("send-keys", "C-\\")
         self.until_restored()
         gate.let_go(5)
 

@@ -1,15 +1,17 @@
 #!/usr/bin/env python3
-"""taskwire pause, resume, peek and purge, and the summary of taskwire failed.
+"""taskwire pause, resume, peek, purge, wait and delete, and the summary of taskwire failed.
 
 Usage: worker_steering_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import json
 import os
 import pty
+import subprocess
 
 import worker_support
 from admin_support import AdminCase
-from terminal import needs_terminal
+from scripted_broker import CLOSE, DECLARE, DECLARE_EXCHANGE, DECLARE_OK, Server, closing, method, short
+from terminal import needs_terminal, shown_on
 from worker_support import OwnBrokerCase, until
 
 ECHO = ("echo", "{}")
@@ -75,6 +77,16 @@ class Pause(AdminCase):
     def test_a_missing_queue_is_a_typo(self):
         self.assertIn("does not exist", self.taskwire("pause", self.queue, expect=78)[1])
 
+    def test_a_change_that_the_broker_does_not_answer_has_an_unknown_outcome(self):
+        purge, delete_exchange = (50, 30), (40, 20)
+        for arguments, request in ((["pause"], DECLARE_EXCHANGE), (["resume"], delete_exchange),
+                                   (["purge", "-y"], purge)):
+            server = Server({DECLARE: lambda channel: method(channel, DECLARE_OK, short(b"q") + bytes(8)),
+                             request: lambda _: closing(CLOSE, 0, 541, b"INTERNAL_ERROR")})
+            self.addCleanup(server.stop)
+            self.broker = server.url
+            self.assertIn("outcome is unknown", self.taskwire(*arguments, "q", expect=75)[1])
+
 
 class BadDay(AdminCase, OwnBrokerCase):
     def test_during_an_alarm_a_pause_arrives_late_and_nothing_is_read(self):
@@ -104,14 +116,60 @@ class BadDay(AdminCase, OwnBrokerCase):
 
 
 class Peek(AdminCase):
+    rungs_ms = (3_600_000,)
+
+    def peek(self, *options):
+        lines = self.taskwire("peek", "--json", *options, self.queue)[0].splitlines()
+        return "".join(json.loads(each)["body"] for each in lines)
+
     def test_a_hundred_looks_under_a_delivery_limit_of_one_lose_nothing(self):
-        self.channel.queue_declare(self.queue, durable=True,
-                                   arguments={"x-queue-type": "quorum", "x-delivery-limit": 1})
+        self.rabbitmqctl("set_policy", self.queue, f"^{self.queue}$", '{"delivery-limit": 1}')
+        self.addCleanup(self.rabbitmqctl, "clear_policy", self.queue)
         self.produce(*"abcde")
         for _ in range(100):
-            lines = self.taskwire("peek", "--json", "-n", "2", self.queue)[0].splitlines()
-            self.assertEqual([json.loads(each)["body"] for each in lines], ["a", "b"])
+            self.assertEqual(self.peek(), "abcde")
         self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"abcde")
+
+    def test_it_touches_only_the_tasks_that_it_shows(self):
+        self.produce(*"abcd")
+        self.assertEqual(self.peek("-n", "2"), "ab")
+        self.until_count(4)
+        found = [(body, how.redelivered or "task-seen-by" in properties.headers)
+                 for how, properties, body in (self.take() for _ in range(4))]
+        shown, others = [(b"a", True), (b"b", True)], [(b"c", False), (b"d", False)]
+        self.assertEqual(found, shown + others if self.version >= (4, 3) else others + shown)
+
+    def test_looks_do_not_add_up_to_the_limit_of_crashes(self):
+        self.produce("--queue-type", "classic")
+        self.publish(b"a", headers={"task-crashes": 2})
+        self.until_count(1)
+        self.assertEqual(self.peek(), "a")
+        self.assertEqual(self.work("--exit-when-empty", self.queue, "cat")[0], b"a")
+
+    def test_messages_of_another_application_are_not_rewritten(self):
+        self.channel.confirm_delivery()
+        self.channel.queue_declare(self.failed, durable=True)
+        for kind in ("classic", "quorum"):
+            self.channel.queue_delete(self.queue)
+            self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": kind})
+            self.channel.queue_bind(self.queue, "amq.topic", self.queue + ".*")
+            for body in "ab":
+                self.channel.basic_publish("amq.topic", f"{self.queue}.{body}", body)
+            if kind == "quorum" and self.version < (4, 3):
+                self.assertIn("--copy", self.taskwire("peek", self.queue, expect=78)[1])
+            else:
+                self.assertEqual([self.peek("-n", "1") for _ in range(3)], ["a"] * 3)
+            self.assertEqual(self.take()[0].routing_key, self.queue + ".a")
+            self.assertEqual(self.peek("--copy"), "b")
+            self.assertEqual(self.take()[0].routing_key, self.queue)
+
+    def test_a_delayed_task_is_never_copied(self):
+        self.produce("--delay", "1h", "later")
+        waiting = self.rung(3_600_000)
+        self.assertIn("wait again", self.taskwire("peek", "--copy", waiting, expect=78)[1])
+        for _ in range(2):
+            self.taskwire("peek", waiting, expect=0 if self.version >= (4, 3) else 78)
+        self.assertNotIn("task-seen-by", self.take(waiting)[1].headers)
 
     def test_a_body_stays_text(self):
         self.given(b"\x1b[2J\ntwo", message_id="m")
@@ -135,6 +193,16 @@ class Purge(AdminCase):
         self.assertIn("0 ready, 1 waiting and 1 failed", self.taskwire("purge", "-y", "--all", self.queue)[1])
         self.until_status(ready=0, waiting=0, failed=0)
 
+    def test_it_deletes_only_what_was_named(self):
+        self.produce("a", "b")
+        self.produce("--delay", "1h", "later")
+        self.taskwire("producer", self.failed, "broken")
+        self.assertIn("still has 2 ready tasks", self.taskwire("purge", "-y", "--failed", self.queue)[1])
+        self.until_status(ready=2, waiting=1, failed=0)
+        self.taskwire("purge", "-y", "--waiting", self.queue)
+        self.until_status(ready=2, waiting=0)
+        self.assertIn("2 ready and 0 failed", self.taskwire("purge", "-y", "--ready", "--failed", self.queue)[1])
+
     @needs_terminal
     def test_it_shows_the_counts_and_asks(self):
         self.produce("a", "b")
@@ -144,6 +212,95 @@ class Purge(AdminCase):
             err = self.taskwire("purge", self.queue, input=None, stdin=stdin, expect=expect)[1]
             self.assertIn("delete the 2 ready tasks", err)
             self.assertEqual(self.count(), left)
+
+
+class Wait(AdminCase):
+    def start_waiting(self, **options):
+        process = subprocess.Popen(self.program("wait", self.queue), **({"stderr": subprocess.PIPE} | options))
+        self.addCleanup(self.end, process)
+        return process
+
+    def test_exit_statuses(self):
+        self.taskwire("wait", self.queue, expect=78)
+        self.produce()
+        self.taskwire("wait", self.queue, env=os.environ | {"TASKWIRE_TIMEOUT": "1ms"})  # that is the worker's
+        self.produce("task")
+        self.assertIn("unknown", self.taskwire("wait", "--timeout", "1s", self.queue, expect=75)[1])
+        self.start("--retry", "none", self.queue, "false")
+        self.assertIn("1 failed task", self.taskwire("wait", self.queue, expect=1)[1])
+
+    def test_a_long_task_keeps_it_waiting_beyond_its_lease(self):
+        gate = self.gate()
+        self.produce("task")
+        worker = self.start("-v", "--ack-deadline", "1s", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        if self.version < (4, 3):
+            self.hear(worker, "has the task now")
+        self.taskwire("wait", "--timeout", "2s", self.queue, expect=75)
+        gate.let_go()
+        self.taskwire("wait", self.queue)
+
+    def test_a_consumer_that_does_not_answer_keeps_it_waiting(self):
+        self.produce()
+        foreign = self.connection.channel()
+        foreign.basic_consume(self.queue, lambda *_: None)
+        waiting = self.start_waiting()
+        self.hear(waiting, "1 consumer did not answer")
+        self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 1.5)
+        foreign.close()
+        self.finish(waiting, 0)
+
+    @needs_terminal
+    def test_it_shows_progress_on_a_terminal(self):
+        self.produce()
+        screen, stderr = pty.openpty()
+        self.start_waiting(stderr=stderr, env=os.environ | {"TERM": "xterm"})
+        os.close(stderr)
+        self.assertIn(b"0 ready, 0 running, 0 waiting", shown_on(screen))
+
+
+class Delete(AdminCase):
+    def test_nothing_is_left(self):
+        self.produce("retried")
+        self.work("--once", "--retry", "5m", self.queue, "false")
+        self.produce("--delay", "1h", "later")
+        lease = self.queue + ".lease.of-a-killed-worker"
+        self.channel.queue_declare(lease, durable=True)
+        self.publish(b"returned", headers={"task-lease": lease})
+        self.until_count(1)
+        self.taskwire("pause", self.queue)
+        self.assertIn("needs --yes", self.taskwire("delete", self.queue, expect=64)[1])
+        self.assertIn("1 ready, 2 waiting and 0 failed", self.taskwire("delete", "-y", self.queue)[1])
+        self.assertNotIn(self.queue, self.rabbitmqctl("list_queues", "name") + self.rabbitmqctl("list_exchanges"))
+        self.taskwire("delete", "-y", self.queue, expect=78)
+
+    def test_it_deletes_the_leftovers_of_a_queue_but_no_shared_failed_queue(self):
+        shared = self.queue + "-shared"
+        self.channel.queue_declare(shared, durable=True)
+        self.addCleanup(self.channel.queue_delete, shared)
+        self.produce()
+        self.channel.queue_delete(self.queue)
+        self.taskwire("delete", "-y", "--failed-queue", shared, self.queue)
+        self.assertEqual((self.exists(self.failed), self.exists(shared)), (False, True))
+
+    def test_it_refuses_while_a_worker_is_connected_even_without_a_consumer(self):
+        self.produce("task")
+        self.taskwire("pause", self.queue)
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+        self.start(self.queue, "true")
+        self.until_status(workers=1, consumers=0)
+        self.assertIn("1 worker", self.taskwire("delete", "-y", self.queue, expect=75)[1])
+        self.assertEqual(self.count(), 1)
+
+    @needs_terminal
+    def test_it_shows_what_would_be_lost_and_asks(self):
+        self.produce("a", "b")
+        keyboard, stdin = pty.openpty()
+        for answer, expect in ((b"\n", 1), (b"y\n", 0)):
+            os.write(keyboard, answer)
+            err = self.taskwire("delete", self.queue, input=None, stdin=stdin, expect=expect)[1]
+            self.assertRegex(err, rf"{self.queue} +2\n{self.failed} +0\n")
+            self.assertEqual(self.exists(self.queue), bool(expect))
 
 
 class Overview(AdminCase):

@@ -13,6 +13,9 @@ command_table status_table();
 int run_top(const invocation& call);
 command_table top_table();
 
+int run_wait(const invocation& call);
+command_table wait_table();
+
 int run_peek(const invocation& call);
 command_table peek_table();
 
@@ -21,6 +24,9 @@ command_table move_table();
 
 int run_purge(const invocation& call);
 command_table purge_table();
+
+int run_delete(const invocation& call);
+command_table delete_table();
 
 int run_pause(const invocation& call);
 command_table pause_table();

@@ -1,10 +1,15 @@
 #include <admin/commands.hpp>
 
+#include <admin/move_target.hpp>
 #include <admin/work_queue_pass.hpp>
-#include <broker/queue_stats.hpp>
+#include <browse/unknown_outcome.hpp>
 #include <cli/takes.hpp>
+#include <status/status_text.hpp>
 #include <task_format/headers.hpp>
+#include <task_format/task_parser.hpp>
 #include <units/number.hpp>
+
+#include <taskwire/wire.hpp>
 
 #include <fmt/format.h>
 
@@ -17,146 +22,244 @@ namespace {
 struct move_options {
     shared_options shared;
     shared_options target; // only its URL
+    status::reader_options reader;
     std::optional<std::uint64_t> count;
 
     bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
 };
 
-command_table table_of(move_options& out) {
-    command_help help{
+command_help move_help() {
+    return {
         .summary = "move tasks to another queue or broker",
         .usage = {"[OPTIONS] FROM TO"},
         .examples = {{"taskwire move mails later", "all ready tasks"},
                      {"taskwire move -n 100 later mails", "the first hundred"},
                      {"taskwire move --to-url amqp://new mails mails", "to another broker"}},
-        .description = {"Each task is removed from FROM only after the broker has confirmed it in "
-                        "TO, which must exist. If this command is killed, some tasks can be in "
-                        "both queues, but none is lost. It moves the tasks that are ready when it "
-                        "starts, with their properties and headers.",
-                        "A moved task keeps its attempt count. To run failed tasks again, use "
-                        "taskwire failed QUEUE retry instead."},
-        .common_options = {"--limit", "--to-url", "--url"},
-        .statuses =
-            with_usual_statuses({{"0", "The tasks were moved."},
-                                 {"75", "Some tasks were not moved, and are still in FROM."}})};
-    command_table table = make_table(
-        "move", std::move(help),
+        .description =
+            {"Each task is removed from FROM only after the broker has confirmed it in TO. If this "
+             "command is killed, some tasks can be in both queues, but none is lost. It moves the "
+             "tasks that are ready when it starts, with their properties and headers.",
+             "It stops if TO refuses or discards tasks. Delayed tasks and retries stay behind, and "
+             "it prints the commands that move them.",
+             "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
+             "QUEUE retry instead."},
+        .common_options = {"--limit", "--create", "--to-url", "--url"},
+        .statuses = with_usual_statuses(
+            {{"0", "The tasks were moved."},
+             {"75", "Some tasks are still in FROM, or their outcome is unknown."}}),
+    };
+}
+
+command_table table_of(move_options& out) {
+    std::vector<option> options = with_reader_options(
         {{"-n,--limit", takes::number(out.count), "Move at most N tasks"},
+         {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
          {"--to-url", takes::texts("URL", out.target.urls),
           "Destination broker (default: the same as --url)",
           "Options such as --cacert apply only to FROM. Use the URL's parameters for TO."},
          {"--to-url-file", takes::text("FILE", out.target.url_file), "Read --to-url from FILE"}},
-        out.shared);
+        out.reader);
+    std::erase_if(options, [](const option& each) { return each.names == "--failed-queue"; });
+    command_table table = make_table("move", move_help(), std::move(options), out.shared, true);
     table.only_one.push_back({"to-url-file", "to-url"});
     return table;
+}
+
+/// Notes what a new message would forget, as a worker's copy does.
+void note_delivery(table& headers, const delivery& task) {
+    const task_origin origin = origin_of(task);
+    headers.erase(exchange_header).append(exchange_header, origin.exchange);
+    headers.erase(routing_key_header).append(routing_key_header, origin.routing_key);
+    if (task.redelivered())
+        headers.erase(redelivered_header).append(redelivered_header, true);
+}
+
+/// Workers would count a requeue as a crash. Other messages are better left as they are.
+std::optional<advice> requeue_foreign_messages(const source_queue& source,
+                                               browse::pass_plan& plan) {
+    if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
+        plan.keeping.copy = nullptr;
+    return std::nullopt;
 }
 
 /// *Lifetimes*: what it gets by reference is borrowed.
 class mover {
   public:
-    mover(session& run, browse::queue_pass& pass, connect_options to, std::string queue)
+    mover(session& run, const move_options& options, std::string from, move_target& target)
         : session_(run),
-          pass_(pass),
-          queue_(std::move(queue)),
-          context_(make_advice_context(run.log().tool(), to, queue_)),
-          target_(run.executor(), with_alarm_reports(std::move(to))) {}
+          options_(options),
+          from_(std::move(from)),
+          target_(target),
+          pass_(run.executor(), run.broker(), run.log()) {}
 
-    asio::awaitable<int> move(const move_options& options) {
-        co_await check_target();
-        if (!problem_ && !options.has_target_broker())
-            problem_ = co_await check_for_alarm(pass_);
-        if (problem_)
-            co_return session_.fail(*problem_);
-        if (options.count)
-            pass_.reader().limit(*options.count);
-        pass_.start(&target_);
-        while (!problem_) {
-            auto task = co_await pass_.next();
-            if (!task)
-                break;
-            co_await publish(std::make_shared<browse::read_task>(std::move(*task)));
+    asio::awaitable<int> move() {
+        std::optional<queue_type> new_type;
+        if (options_.shared.create)
+            new_type = options_.shared.type;
+        try {
+            co_await target_.open(new_type);
+        } catch (const error& fault) {
+            advice problem = advise(fault, target_.context());
+            if (fault.code() == reply_code::not_found && !is_away(fault))
+                problem.remedy = "check the name, or add --create";
+            co_return session_.fail(problem);
         }
-        pass_.reader().stop();
-        co_await pass_.end_reading();
-        co_await pass_.finish();
-        co_return problem_ ? session_.fail(*problem_) : to_int(exit_code::ok);
+        int exit_status =
+            co_await pass_over(session_, pass_, make_plan(), requeue_foreign_messages);
+        target_.close();
+        if (problem_)
+            exit_status = std::max(exit_status, session_.fail(*problem_));
+        if (exit_status == 0 || moved_count_ > 0)
+            session_.log().plain(
+                fmt::format("{} moved from {} to {}", grouped(moved_count_), from_, target_.name()),
+                exit_status != 0);
+        if (exit_status == 0 && moved_count_ != options_.count && !is_timer_queue(from_))
+            co_await report_waiting_tasks();
+        co_return exit_status;
     }
-
-    void close() { target_.close(); }
-    std::uint64_t moved_count() const { return moved_count_; }
 
   private:
-    connect_options with_alarm_reports(connect_options to) {
-        to.on_blocked = [this](bool is_blocked, std::string_view reason) {
-            session_.log().warning(describe_blocked(is_blocked, reason));
-        };
-        return to;
+    browse::pass_plan make_plan() {
+        return {.queue = from_,
+                .on_alarm = options_.has_target_broker() ? browse::alarm_rule::ignore
+                                                         : browse::alarm_rule::refuse,
+                .limit = options_.count,
+                .outlet = &target_.outlet(),
+                .visit =
+                    [this](browse::read_task task) {
+                        return add(std::make_shared<browse::read_task>(std::move(task)));
+                    },
+                .make_room = [this] { return end_group(); },
+                .conclude = [this] { return end_group(); }};
     }
 
-    /// A user may be allowed to publish to a queue without being allowed to check it.
-    asio::awaitable<void> check_target() {
+    asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
         try {
-            co_await target_.ready();
+            if (room_ == 0)
+                room_ = co_await target_.start_group();
+            co_await publish(task);
         } catch (const error& fault) {
-            problem_ = advise(fault, context_);
-            co_return;
-        }
-        try {
-            co_await read_queue_counts(target_, queue_);
-        } catch (const error& fault) {
-            if (fault.code() != reply_code::access_refused)
-                problem_ = advise(fault, context_);
-        }
-    }
-
-    asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
-        try {
-            co_await target_.ready();
-        } catch (const error& fault) {
-            problem_ = advise(fault, context_);
+            stop(advise(fault, target_.context()));
             pass_.keep(std::move(*task));
             co_return;
         }
+        if (--room_ == 0)
+            co_await end_group();
+    }
+
+    asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
+        carrier& by = target_.outlet();
+        co_await by.ready();
         spec::basic::properties properties = task->message.properties();
         table headers(task->message.headers());
         // The broker would route a task to its CC queues again, and has added the counts itself.
         for (const std::string_view each : {cc_header, bcc_header, broker_headers::delivery_count,
                                             broker_headers::acquired_count})
             headers.erase(each);
-        properties.headers = headers.view();
-        if (properties.user_id.value_or(target_.login()) != target_.login()) {
+        if (is_timer_queue(from_) && !is_timer_queue(target_.name())) {
+            // These describe the wait in that queue. The start time of a delayed task stays.
+            properties.expiration.reset();
+            headers.erase(due_in_header).erase(due_at_header);
+        }
+        if (properties.user_id.value_or(by.login()) != by.login()) {
             properties.user_id.reset();
             session_.log().warning_once("removing the user_id of tasks that another user has "
                                         "published, because the broker would reject it");
         }
-        target_.publish(queue_, properties, task->message.body(),
-                        [this, task](const publish_outcome& outcome) { settle(*task, outcome); });
+        table annotated = headers;
+        note_delivery(annotated, task->message);
+        properties.headers = annotated.view();
+        const std::string_view body = task->message.body();
+        if (wire::measure(properties).size > browse::small_properties_size_max) {
+            const publish_outcome outcome = co_await by.publish(target_.name(), properties, body);
+            if (outcome.code() != errc::header_exceeds_frame_max)
+                co_return on_outcome(*task, outcome);
+            properties.headers = headers.view();
+        }
+        by.publish(target_.name(), properties, body,
+                   [this, task](const publish_outcome& outcome) { on_outcome(*task, outcome); });
     }
 
-    /// The rule of every task's end: only a confirm lets the original go.
-    void settle(browse::read_task& task, const publish_outcome& outcome) {
+    void on_outcome(browse::read_task& task, const publish_outcome& outcome) {
         if (outcome.confirmed()) {
-            ++moved_count_;
-            return pass_.reader().acknowledge(task.where, [](settle_result) {});
+            confirmed_.push_back(std::move(task));
+            return;
         }
         pass_.keep(std::move(task));
-        pass_.reader().stop();
-        if (problem_)
-            return;
         if (outcome.code() == reply_code::access_refused)
-            problem_ = advise(outcome.code(), outcome.text(), context_);
+            stop(advise(outcome.code(), outcome.text(), target_.context()));
+        else if (outcome.what() == publish_outcome::kind::unknown)
+            stop({fmt::format("'{}' did not confirm a task ({}), so the outcome is unknown",
+                              target_.name(), outcome.text()),
+                  doubt, exit_code::temporary});
         else
-            problem_ = {fmt::format("'{}' did not accept a task: {} ({})", queue_,
-                                    to_string(outcome.what()), outcome.text()),
-                        "it may be full or unavailable; the remaining tasks were not moved",
-                        exit_code::temporary};
+            stop({fmt::format("'{}' did not accept a task: {} ({})", target_.name(),
+                              to_string(outcome.what()), outcome.text()),
+                  "it may be full or unavailable; the remaining tasks were not moved",
+                  exit_code::temporary});
     }
 
+    /// An original goes only when the target has confirmed its copy, and has kept it.
+    asio::awaitable<void> end_group() {
+        room_ = 0;
+        co_await target_.outlet().drain();
+        std::optional<advice> problem;
+        try {
+            problem = co_await target_.check_group(static_cast<std::uint32_t>(confirmed_.size()));
+        } catch (const error& fault) {
+            problem = advise_on_change(fault, target_.context(), doubt);
+        }
+        if (problem)
+            stop(*problem);
+        else
+            moved_count_ += confirmed_.size();
+        for (browse::read_task& each : std::exchange(confirmed_, {}))
+            if (problem)
+                pass_.keep(std::move(each));
+            else
+                pass_.reader().acknowledge(each.where, [](settle_result) {});
+    }
+
+    void stop(const advice& why) {
+        pass_.reader().stop();
+        if (!problem_)
+            problem_ = why;
+    }
+
+    asio::awaitable<void> report_waiting_tasks() {
+        status::status_reader reader(session_.executor(), session_.broker(), options_.reader);
+        const std::vector<std::string> names(1, from_);
+        std::vector<status::queue_status> found(1);
+        try {
+            found = co_await reader.read(names, status::rigor::light);
+        } catch (const error& fault) {
+            session_.log().detail(fault.what());
+        }
+        reader.close();
+        const status::queue_status& left = found.front();
+        reporter& log = session_.log();
+        if (!left.waiting)
+            log.warning(fmt::format(
+                "cannot check whether delayed tasks or retries of '{}' stay behind", from_));
+        else if (*left.waiting > 0)
+            log.warning(fmt::format("'{}' still has {} waiting for a retry or a delay; to take "
+                                    "them along, run this with the same options:",
+                                    from_, status::count_of(*left.waiting, "task")));
+        for (const auto& [queue, count] : left.retry_queues)
+            if (count > 0)
+                log.plain("  taskwire move " + shell_operands({queue, target_.name()}));
+    }
+
+    static constexpr const char* doubt =
+        "some tasks may be in both queues; run the command again to move the rest";
+
     session& session_;
-    browse::queue_pass& pass_;
-    std::string queue_;
-    advice_context context_;
-    carrier target_;
+    const move_options& options_;
+    std::string from_;
+    move_target& target_;
+    browse::queue_pass pass_;
+    std::uint32_t room_ = 0;                   // in the current group
+    std::vector<browse::read_task> confirmed_; // of that group
     std::optional<advice> problem_;
     std::uint64_t moved_count_ = 0;
 };
@@ -173,18 +276,13 @@ int run_move(const invocation& call) {
     if (from == to && !options.has_target_broker())
         throw usage_error("FROM and TO are the same queue; for another broker, give --to-url");
     session run(call, options.shared);
-    browse::queue_pass pass(run.executor(), run.broker(), run.log());
-    mover tasks(run, pass,
-                options.has_target_broker() ? resolve(options.target, call.command, "--to-url")
-                                            : run.broker(),
-                to);
-    const int exit_status = run.run(pass_over(run, pass, from, [&] { return tasks.move(options); }),
-                                    [&] { tasks.close(); });
-    if (exit_status == 0 || tasks.moved_count() > 0)
-        run.log().plain(
-            fmt::format("{} moved from {} to {}", grouped(tasks.moved_count()), from, to),
-            exit_status != 0);
-    return exit_status;
+    move_target target(run,
+                       options.has_target_broker()
+                           ? resolve(options.target, call.command, "--to-url")
+                           : run.broker(),
+                       to);
+    mover tasks(run, options, from, target);
+    return run.run(tasks.move(), [&] { target.close(); });
 }
 
 command_table move_table() {

@@ -30,7 +30,9 @@ command_help pause_help() {
                             "The broker's policies keep applying. message-ttl still expires tasks, "
                             "and expires can delete a paused queue, because it has no consumers."},
             .common_options = {"--within", "--url"},
-            .statuses = with_usual_statuses({{"0", "The queues are paused."}})};
+            .statuses = with_usual_statuses(
+                {{"0", "The queues are paused."},
+                 {"75", "The broker did not answer, so the outcome is unknown."}})};
 }
 
 command_help resume_help() {
@@ -41,7 +43,9 @@ command_help resume_help() {
                          {"taskwire status mails", "see whether a queue is paused"}},
             .description = {"Resuming a queue that is not paused does nothing."},
             .common_options = {"--within", "--url"},
-            .statuses = with_usual_statuses({{"0", "The queues are not paused any more."}})};
+            .statuses = with_usual_statuses(
+                {{"0", "The queues are not paused any more."},
+                 {"75", "The broker did not answer, so the outcome is unknown."}})};
 }
 
 command_table table_of(pause_options& out, bool pauses) {
@@ -51,9 +55,7 @@ command_table table_of(pause_options& out, bool pauses) {
                       std::move(options), out.shared);
 }
 
-/// Consumers come and go while workers react, so the others are counted `before`.
-void report_change(reporter& log, const status::queue_status& before,
-                   const status::queue_status& after, bool pauses) {
+void report_change(reporter& log, const status::queue_status& after, bool pauses) {
     using status::count_of;
     const auto informed = static_cast<std::uint64_t>(
         std::ranges::count(after.workers, pauses, &worker_report::is_paused));
@@ -72,7 +74,7 @@ void report_change(reporter& log, const status::queue_status& before,
         log.warning(fmt::format("{} did not answer in time. That happens during a broker alarm; "
                                 "workers then follow within a minute",
                                 count_of(silent, "worker")));
-    if (const std::uint64_t others = before.other_consumers().value_or(0); pauses && others > 0)
+    if (const std::uint64_t others = after.other_consumers().value_or(0); pauses && others > 0)
         log.warning(fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
                                 "the pause; workers without the roll call pause within 5s",
                                 count_of(others, "consumer"), after.queue));
@@ -90,12 +92,15 @@ asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
         run.log().plain("no queue was changed", true);
         co_return exit_status;
     }
+    run.start_change(fmt::format(
+        "the {} may still take effect; run the command again, or check with taskwire status",
+        pauses ? "pause" : "resume"));
     for (const std::string& each : names)
         co_await write_pause(reader.connection(), each, pauses);
     reader.refresh();
     const std::vector<status::queue_status> after = co_await reader.read(names);
-    for (std::size_t at = 0; at < names.size(); ++at)
-        report_change(run.log(), before[at], after[at], pauses);
+    for (const status::queue_status& each : after)
+        report_change(run.log(), each, pauses);
     co_return to_int(exit_code::ok);
 }
 

@@ -21,14 +21,14 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// To keep its order, a queue has to be read to its end, which takes seconds for this many tasks.
-constexpr std::uint64_t ordered_count_max = 10'000;
+constexpr std::uint64_t shown_count_max = 10'000;
 constexpr std::size_t shown_body_size_max = 200;
 
 struct peek_options {
     shared_options shared;
     std::uint64_t count = 10;
     bool is_json = false;
+    bool copies = false;
 };
 
 command_table table_of(peek_options& out) {
@@ -38,19 +38,29 @@ command_table table_of(peek_options& out) {
         .examples = {{"taskwire peek mails", "the first ten tasks"},
                      {"taskwire peek -n 50 mails", "the first fifty"},
                      {"taskwire peek --json mails | jq -r .body", "their whole bodies"}},
-        .description = {"AMQP cannot browse a queue, and a requeue can count towards a delivery "
-                        "limit. So each task that is read is replaced with a confirmed copy at the "
-                        "end of the queue. A queue of up to 10000 tasks that has no consumers is "
-                        "read to its end, which keeps its order. In any other queue, the tasks "
-                        "that are shown move to the end."},
-        .common_options = {"--limit", "--json", "--url"},
+        .description =
+            {"AMQP cannot browse a queue, so this command takes the tasks that it shows, and puts "
+             "them back. On a classic queue, and from RabbitMQ 4.3 on, it requeues them: they keep "
+             "their place, and are marked as redelivered. On a classic queue, a worker counts that "
+             "mark as one crash, so use --copy if your workers have --max-crashes 1.",
+             "Where a requeue would count towards a delivery limit or add further crashes, a task "
+             "is replaced with a confirmed copy at the end of the queue. A copy loses its "
+             "exchange, routing key and x-death header, and its TTL starts again. Workers restore "
+             "what they need, but other applications do not, so their queues are copied only with "
+             "--copy."},
+        .common_options = {"--limit", "--json", "--copy", "--url"},
         .statuses = with_usual_statuses(
-            {{"0", "Success."}, {"75", "The queue cannot be read now, or a signal came."}})};
+            {{"0", "Success."}, {"75", "The queue cannot be read now, or a signal came."}}),
+        .caution = "The tasks shown are hidden from workers for a moment, and are then marked as\n"
+                   "redelivered, which counts as one crash on a classic queue. If a requeue could\n"
+                   "use up a limit, they are copied to the end instead, and their TTL restarts.\n"};
     return make_table(
         "peek", std::move(help),
-        {{"-n,--limit", takes::number(out.count, {1, ordered_count_max}), "Show up to N tasks"},
+        {{"-n,--limit", takes::number(out.count, {1, shown_count_max}), "Show up to N tasks"},
          {"--json", takes::nothing(out.is_json), "Print whole tasks as JSON lines",
-          "taskwire producer --jsonl reads this format."}},
+          "taskwire producer --jsonl reads this format."},
+         {"--copy", takes::nothing(out.copies),
+          "Put back copies, even if that alters the messages"}},
         out.shared);
 }
 
@@ -58,8 +68,6 @@ command_table table_of(peek_options& out) {
 struct peek_result {
     std::vector<text_row> rows = {{"ID", "ATTEMPT", "SIZE", "BODY"}};
     std::string json_lines;
-    std::uint64_t present = 0;
-    bool keeps_order = true;
 
     std::uint64_t count() const { return rows.size() - 1; }
     void add(const delivery& task, bool is_json) {
@@ -76,30 +84,45 @@ struct peek_result {
     }
 };
 
-asio::awaitable<int> read_first(session& run, browse::queue_pass& pass, const peek_options& options,
-                                peek_result& out) {
-    const std::optional<advice> alarm = co_await check_for_alarm(pass);
-    if (alarm)
-        co_return run.fail(*alarm);
-    out.present = pass.reader().expected_count();
-    out.keeps_order =
-        out.present <= options.count || (out.present <= ordered_count_max && !pass.has_company());
-    if (!out.keeps_order)
-        pass.reader().limit(options.count);
-    pass.start();
-    for (;;) {
-        auto task = co_await pass.next();
-        if (!task)
-            break;
-        if (!pass.skips_rest())
-            out.add(task->message, options.is_json);
-        if (out.count() == options.count)
-            pass.skip_rest();
-        pass.keep(std::move(*task));
+/// Workers count requeues as crashes: all but the first on a quorum queue, and on a classic queue
+/// one for each copy of the task. Repeated peeks must not add up to --max-crashes.
+bool would_gain_crashes(const delivery& task) {
+    const crash_marks marks = crash_marks_of(task);
+    return marks.noted > 0 || (marks.is_redelivered && marks.counted);
+}
+
+std::optional<advice> choose_way_back(bool copies, const source_queue& source,
+                                      browse::pass_plan& plan) {
+    if (source.is_requeue_free && !copies) {
+        plan.keeping.needs_copy = would_gain_crashes;
+        if (!source.is_ours || plan.keeping.copy == browse::copy_to_keep) { // no worker reads it
+            plan.keeping.copy = nullptr;
+            plan.on_alarm = browse::alarm_rule::ignore;
+        }
+        return std::nullopt;
     }
-    co_await pass.end_reading();
-    co_await pass.finish();
-    co_return to_int(exit_code::ok);
+    if (is_timer_queue(source.name))
+        return advice{
+            fmt::format(
+                "'{}' was not read, because copies of its tasks would start their wait again",
+                source.name),
+            "taskwire status counts these tasks; from RabbitMQ 4.3 on, peek needs no copies",
+            exit_code::configuration};
+    if (source.is_ours || copies)
+        return std::nullopt;
+    return advice{fmt::format("'{}' was not read: it may belong to another application, and on "
+                              "this broker a requeue counts towards its delivery limit",
+                              source.name),
+                  "--copy replaces the messages shown with copies at the end of the queue, which "
+                  "lose their exchange, routing key, x-death and user_id",
+                  exit_code::configuration};
+}
+
+asio::awaitable<void> show_task(browse::queue_pass& pass, peek_result& out, bool is_json,
+                                browse::read_task task) {
+    out.add(task.message, is_json);
+    pass.keep(std::move(task));
+    co_return;
 }
 
 } // namespace
@@ -112,10 +135,18 @@ int run_peek(const invocation& call) {
     session run(call, options.shared);
     browse::queue_pass pass(run.executor(), run.broker(), run.log());
     peek_result result;
-    const int exit_status = run.run(pass_over(
-        run, pass, queues->front(), [&] { return read_first(run, pass, options, result); }));
-    if (pass.signal() != 0 && result.count() > 0)
-        run.log().warning("interrupted; the tasks that were read are now at the end of the queue");
+    const browse::pass_plan plan{
+        .queue = queues->front(),
+        .limit = options.count,
+        .visit = std::bind_front(show_task, std::ref(pass), std::ref(result), options.is_json)};
+    const int exit_status =
+        run.run(pass_over(run, pass, plan, std::bind_front(choose_way_back, options.copies)));
+    const std::string copied =
+        pass.replaced_count() == 0
+            ? ""
+            : fmt::format("; {} moved to the end of the queue", grouped(pass.replaced_count()));
+    if (pass.signal() != 0)
+        run.log().warning("interrupted" + copied);
     if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);
@@ -125,9 +156,10 @@ int run_peek(const invocation& call) {
             : join_lines(align_rows(result.rows, "<>><"), out.is_tty ? out.width : 0);
     if (!print(text))
         return exit_by_signal(SIGPIPE);
+    const std::uint64_t present = pass.reader().count().value_or(0);
     run.log().plain(fmt::format("{} of {} ready tasks in {}{}", grouped(result.count()),
-                                grouped(std::max(result.present, result.count())), queues->front(),
-                                result.keeps_order ? "" : "; they are now at its end"));
+                                grouped(std::max(present, result.count())), queues->front(),
+                                copied));
     return exit_status;
 }
 

@@ -2,7 +2,6 @@
 
 #include <admin/session.hpp>
 #include <cli/takes.hpp>
-#include <io/confirmation.hpp>
 #include <status/status_text.hpp>
 
 #include <fmt/format.h>
@@ -16,6 +15,7 @@ namespace {
 struct purge_options {
     shared_options shared;
     status::reader_options reader;
+    bool takes_ready = false;
     bool takes_waiting = false;
     bool takes_failed = false;
     bool takes_all = false;
@@ -27,21 +27,22 @@ command_table table_of(purge_options& out) {
         .summary = "delete the tasks of a queue",
         .usage = {"[OPTIONS] QUEUE"},
         .examples = {{"taskwire purge mails", "the ready tasks; asks first"},
-                     {"taskwire purge --waiting mails", "also retries and delayed tasks"},
-                     {"taskwire purge --all -y mails", "also failed tasks; does not ask"}},
+                     {"taskwire purge --waiting mails", "only retries and delayed tasks"},
+                     {"taskwire purge --all -y mails", "all kinds of task; does not ask"}},
         .description = {"Tasks that workers hold are not deleted, and can still be retried. To "
                         "delete those too, pause the queue and wait until none is running."},
-        .common_options = {"--waiting", "--failed", "--all", "--yes", "--url"},
-        .statuses = with_usual_statuses({{"0", "The tasks were deleted."},
-                                         {"1", "You did not confirm, and nothing was deleted."}})};
+        .common_options = {"--ready", "--waiting", "--failed", "--all", "--yes", "--url"},
+        .statuses =
+            with_usual_statuses({{"0", "The tasks were deleted."},
+                                 {"1", "You did not confirm, and nothing was deleted."},
+                                 {"75", "The broker did not answer, so the outcome is unknown."}})};
     return make_table(
         "purge", std::move(help),
         with_reader_options(
-            {{"--waiting", takes::nothing(out.takes_waiting),
-              "Also delete retries and delayed tasks"},
-             {"--failed", takes::nothing(out.takes_failed),
-              "Also delete all tasks in the failed queue"},
-             {"--all", takes::nothing(out.takes_all), "The same as --waiting --failed"},
+            {{"--ready", takes::nothing(out.takes_ready), "Delete the ready tasks (the default)"},
+             {"--waiting", takes::nothing(out.takes_waiting), "Delete retries and delayed tasks"},
+             {"--failed", takes::nothing(out.takes_failed), "Delete all tasks in the failed queue"},
+             {"--all", takes::nothing(out.takes_all), "The same as --ready --waiting --failed"},
              {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"}},
             out.reader),
         out.shared);
@@ -50,13 +51,15 @@ command_table table_of(purge_options& out) {
 /// "3 ready, 2 waiting and 0 failed", as far as the options include them.
 std::string spell_selection(const purge_options& options, status::count ready,
                             status::count waiting, status::count failed) {
-    std::string result = status::spell_count(ready) + " ready";
+    std::vector<std::string> parts;
+    if (options.takes_ready)
+        parts.push_back(status::spell_count(ready) + " ready");
     if (options.takes_waiting)
-        result +=
-            (options.takes_failed ? ", " : " and ") + status::spell_count(waiting) + " waiting";
+        parts.push_back(status::spell_count(waiting) + " waiting");
     if (options.takes_failed)
-        result += " and " + status::spell_count(failed) + " failed";
-    return result;
+        parts.push_back(status::spell_count(failed) + " failed");
+    return fmt::format("{}{}{}", fmt::join(parts.begin(), parts.end() - 1, ", "),
+                       parts.size() > 1 ? " and " : "", parts.back());
 }
 
 asio::awaitable<std::uint64_t> purge_queues(carrier& by, std::vector<std::string> queues) {
@@ -80,20 +83,22 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
         co_return run.fail(unknown);
     }
     if (!options.is_confirmed) {
-        run.log().line().print(
-            fmt::format("{}\ndelete the {} tasks of '{}'? [y/N] ", status::render_text(found),
-                        spell_selection(options, of.ready, of.waiting, of.failed), of.queue));
-        const bool is_wanted = co_await await_yes(run.executor());
-        if (!is_wanted) {
-            run.log().plain("nothing was deleted");
+        const std::string question =
+            fmt::format("{}\ndelete the {} tasks of '{}'?", status::render_text(found),
+                        spell_selection(options, of.ready, of.waiting, of.failed), of.queue);
+        const bool is_wanted = co_await run.confirm_deletion(question);
+        if (!is_wanted)
             co_return to_int(exit_code::failed_tasks);
-        }
     }
+    run.start_change("the tasks may still be deleted; check with taskwire status");
     // In the order in which tasks move, so that none escapes.
     std::vector<std::string> retry_queues;
     std::vector<std::string> failed_queues;
     if (options.takes_waiting)
-        retry_queues = of.retry_queues;
+        for (const auto& [name, count] : of.retry_queues)
+            retry_queues.push_back(name);
+    if (!options.takes_ready)
+        names.clear();
     if (options.takes_failed && of.failed != 0U)
         failed_queues.push_back(reader.failed_queue_for(of.queue));
     const std::uint64_t waiting = co_await purge_queues(reader.connection(), retry_queues);
@@ -101,6 +106,9 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
     const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
     run.log().plain(
         fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
+    if (!options.takes_ready && of.ready > 0U)
+        run.log().info(fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
+                                   status::count_of(of.ready.value_or(0), "ready task")));
     if (!options.takes_waiting && of.waiting.value_or(0) > 0)
         run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
                                    "deletes those too",
@@ -115,6 +123,8 @@ int run_purge(const invocation& call) {
     const auto queues = parse_queues(call, table_of(options), options.shared, 1, false);
     if (!queues)
         return to_int(exit_code::ok);
+    options.takes_ready = options.takes_ready || options.takes_all ||
+                          !(options.takes_waiting || options.takes_failed);
     options.takes_waiting = options.takes_waiting || options.takes_all;
     options.takes_failed = options.takes_failed || options.takes_all;
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)

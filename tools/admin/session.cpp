@@ -1,7 +1,9 @@
 #include <admin/session.hpp>
 
 #include <broker/retry_delays.hpp>
+#include <browse/unknown_outcome.hpp>
 #include <cli/takes.hpp>
+#include <io/confirmation.hpp>
 #include <io/descriptor.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -39,13 +41,13 @@ std::optional<std::vector<std::string>> parse_queues(const invocation& call,
 }
 
 command_table make_table(std::string name, command_help help, std::vector<option> options,
-                         shared_options& shared) {
+                         shared_options& shared, bool creates_queues) {
     command_table table{.name = std::move(name),
                         .help = std::move(help),
                         .groups = {{"Options", std::move(options)}},
                         .section = "worker",
                         .operands = "a QUEUE"};
-    add_shared_options(table, shared, {.has_queue_type = false});
+    add_shared_options(table, shared, {.has_queue_type = creates_queues});
     return table;
 }
 
@@ -92,9 +94,18 @@ int session::run(asio::awaitable<int> work, const std::function<void()>& clean_u
         if (thrown)
             std::rethrow_exception(thrown);
     } catch (const error& fault) {
-        return fail(advise(fault, context({})));
+        return fail(doubt_.empty() ? advise(fault, context({}))
+                                   : advise_on_change(fault, context({}), doubt_));
     }
     return exit_status;
+}
+
+asio::awaitable<bool> session::confirm_deletion(std::string question) {
+    log().line().print(question + " [y/N] ");
+    const bool is_wanted = co_await await_yes(strand_);
+    if (!is_wanted)
+        log().plain("nothing was deleted");
+    co_return is_wanted;
 }
 
 advice_context session::context(const std::string& queue) const {
@@ -112,6 +123,11 @@ int session::report_problems(const std::vector<status::queue_status>& queues) {
         if (each.problem)
             exit_status = std::max(exit_status, fail(*each.problem));
     return exit_status;
+}
+
+advice missing_queue(const std::string& queue) {
+    return {fmt::format("queue '{}' does not exist", queue),
+            "check the name, and the vhost in the URL", exit_code::configuration};
 }
 
 bool print(std::string_view text) {

@@ -26,7 +26,7 @@ std::optional<std::vector<std::string>> parse_queues(const invocation& call,
 
 /// The table of such a subcommand. It reads the worker's section of a configuration file.
 command_table make_table(std::string name, command_help help, std::vector<option> options,
-                         shared_options& shared);
+                         shared_options& shared, bool creates_queues = false);
 
 /// --retry, --failed-queue and --within.
 std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out);
@@ -43,6 +43,12 @@ class session {
     /// `clean_up` then closes the connections.
     int run(asio::awaitable<int> work, const std::function<void()>& clean_up = {});
 
+    /// Call it before the first request that changes something. If the broker then stops answering,
+    /// run() reports an unknown outcome, followed by `doubt`.
+    void start_change(std::string doubt) { doubt_ = std::move(doubt); }
+    /// Asks on the terminal before something is deleted, and reports a "no".
+    asio::awaitable<bool> confirm_deletion(std::string question);
+
     const connect_options& broker() const { return broker_; }
     const strand& executor() const { return strand_; }
     reporter& log() { return console_.says; }
@@ -56,7 +62,10 @@ class session {
     connect_options broker_;
     console console_;
     strand strand_;
+    std::string doubt_;
 };
+
+advice missing_queue(const std::string& queue);
 
 /// Writes to stdout. Returns false if its reader has gone. *Errors*: throws std::system_error.
 bool print(std::string_view text);

@@ -65,7 +65,7 @@ class live_view {
     asio::awaitable<int> watch() {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);
-        if (std::ranges::all_of(state_.queues, is_mistaken))
+        if (std::ranges::all_of(state_.queues, &status::queue_status::is_mistaken))
             co_return session_.report_problems(state_.queues);
         open();
         for (std::uint64_t count = 1; !is_stopped_; ++count) {
@@ -91,11 +91,6 @@ class live_view {
     }
 
   private:
-    static bool is_mistaken(const status::queue_status& each) {
-        return each.state == status::queue_state::missing ||
-               each.state == status::queue_state::forbidden;
-    }
-
     void open() {
         signals_.start([this](int /*number*/) { stop(); });
         const terminal out = examine_terminal(STDOUT_FILENO, options_.shared.color);

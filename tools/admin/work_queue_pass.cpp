@@ -1,7 +1,8 @@
 #include <admin/work_queue_pass.hpp>
 
-#include <broker/policy.hpp>
+#include <admin/queue_kind.hpp>
 #include <broker/queue_traits.hpp>
+#include <browse/unknown_outcome.hpp>
 #include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>
 
@@ -23,63 +24,146 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
     return copy.message();
 }
 
-/// Returns why the queue must not be read, if so.
-asio::awaitable<std::optional<advice>> open_for_reading(session& run, browse::queue_pass& pass,
-                                                        const std::string& queue) {
-    co_await pass.connect();
-    const bool is_there = co_await pass.open(queue);
-    if (!is_there)
-        co_return advice{fmt::format("queue '{}' does not exist", queue),
-                         "check the name, and the vhost in the URL", exit_code::configuration};
-    const std::optional<bool> is_log = co_await is_stream(pass.connection(), queue, true);
-    if (is_log.value_or(false))
+/// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
+asio::awaitable<bool> is_our_failed_queue(client on, std::string name, broker_version version) {
+    std::optional<queue_counts> counts;
+    try {
+        counts = co_await read_counts(on, name);
+        std::optional<planned_queue> plan = plan_failed_queue(name, version);
+        for (; counts && plan; plan = plan->former()) {
+            const std::string difference = co_await declare(on, *plan);
+            if (difference.empty())
+                co_return true;
+        }
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+        co_return counts.has_value(); // the user may not compare it
+    }
+    co_return false;
+}
+
+bool is_failed_queue_name(const std::string& name) {
+    return name.ends_with(failed_queue_of(""));
+}
+
+asio::awaitable<bool> is_used_by_taskwire(client on, std::string queue, broker_version version) {
+    const std::string roll_call = roll_call_queue_of(queue);
+    if (roll_call.size() > short_string_size_max)
+        co_return false;
+    const std::string failed = is_failed_queue_name(queue) ? queue : failed_queue_of(queue);
+    const bool has_failed_queue = co_await is_our_failed_queue(on, failed, version);
+    if (has_failed_queue)
+        co_return true;
+    try {
+        const auto counts = co_await read_counts(on, roll_call);
+        co_return counts.has_value();
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+    co_return false;
+}
+
+/// Fills in `source`. Returns why the queue must not be read, if so.
+asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
+                                                      source_queue& source) {
+    const std::string& queue = source.name;
+    std::optional<queue_counts> counts = queue_counts{};
+    try {
+        counts = co_await read_counts(on, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused) // reading may be allowed all the same
+            throw;
+    }
+    if (!counts)
+        co_return missing_queue(queue);
+    const bool has_consumers = counts->consumers > 0;
+    const queue_kind kind = co_await read_queue_kind(on, queue);
+    if (kind == queue_kind::stream)
         co_return advice{fmt::format("'{}' is a stream", queue),
                          "tasks need a quorum or a classic queue", exit_code::configuration};
-    const planned_queue usual = plan_work_queue(queue, queue_type::quorum, queue + ".failed");
-    const queue_inspection found = co_await inspect_queue(pass.copies(), usual);
+    const planned_queue usual = plan_work_queue(
+        queue, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
+        failed_queue_of(queue));
+    const queue_inspection found = co_await inspect_queue(by, usual);
     const queue_traits& traits = found.traits;
-    if (traits.is_auto_delete && !pass.has_company())
+    if (traits.is_auto_delete && !has_consumers)
         co_return advice{fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
                          "start a consumer first, and keep it running", exit_code::configuration};
-    if (traits.has_single_active_consumer && pass.has_company())
+    if (traits.has_single_active_consumer && has_consumers)
         co_return advice{fmt::format("'{}' delivers only to its active consumer", queue),
                          "stop its consumers first", exit_code::temporary};
-    const browse::keeping_rules rules{copy_for_work_queue};
-    co_await pass.prepare(rules, safe_policy(queue, run.context(queue).vhost));
-    if (pass.reader().seems_empty()) {
-        const queue_answer answer = co_await survey(pass.copies(), queue);
-        if (const auto* none = std::get_if<no_count>(&answer))
-            co_return advice{none->why, {}, exit_code::unavailable};
-        if (const auto* counts = std::get_if<queue_counts>(&answer))
-            pass.reader().limit(counts->ready);
-    }
+    const table server = co_await on.server_properties();
+    const broker_version version = version_of(server);
+    source.is_requeue_free = kind == queue_kind::classic || version >= browse::forgives_returns;
+    source.is_ours = co_await is_used_by_taskwire(on, queue, version);
     co_return std::nullopt;
+}
+
+/// A queue without a leader looks empty.
+asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue,
+                                   std::optional<advice>& obstacle) {
+    if (!pass.reader().seems_empty())
+        co_return true;
+    const queue_answer answer = co_await survey(pass.copies(), queue);
+    if (const auto* none = std::get_if<no_count>(&answer))
+        obstacle = {none->why, {}, exit_code::unavailable};
+    if (const auto* counts = std::get_if<queue_counts>(&answer))
+        pass.reader().limit(counts->ready);
+    co_return !obstacle;
+}
+
+asio::awaitable<std::optional<advice>> read_source(client on, browse::queue_pass& pass,
+                                                   browse::pass_plan plan, pass_planner adapt) {
+    source_queue source{plan.queue};
+    std::optional<advice> obstacle = co_await examine_source(on, pass.copies(), source);
+    plan.keeping.copy =
+        is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
+    plan.keeping.may_have_workers = true;
+    plan.approve = std::bind_front(check_leader, std::ref(pass), source.name, std::ref(obstacle));
+    if (!obstacle)
+        obstacle = adapt(source, plan);
+    if (obstacle)
+        co_return obstacle;
+    const browse::pass_end end = co_await pass.run(on, plan);
+    if (end == browse::pass_end::no_such_queue)
+        obstacle = missing_queue(source.name);
+    if (end == browse::pass_end::alarm)
+        obstacle = {pass.alarm() + ", so no task was read", "try again when the alarm has ended",
+                    exit_code::temporary};
+    co_return obstacle;
 }
 
 } // namespace
 
-asio::awaitable<std::optional<advice>> check_for_alarm(browse::queue_pass& pass) {
-    const std::optional<std::string> alarm = co_await pass.find_alarm();
-    if (!alarm)
-        co_return std::nullopt;
-    co_return advice{*alarm + ", so no task was read", "try again when the alarm has ended",
-                     exit_code::temporary};
+bool is_timer_queue(std::string_view name) {
+    constexpr std::size_t uuid_size = 36;
+    const std::string_view stem = name.substr(0, name.rfind('.') + 1);
+    const std::string_view last = name.substr(stem.size());
+    if (stem.ends_with(".lease."))
+        return last.size() == uuid_size;
+    return (stem.ends_with(".retry.") || stem.ends_with(".retry.high.")) && !last.empty() &&
+           last.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
-asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, std::string queue,
-                               std::function<asio::awaitable<int>()> read) {
-    int exit_status = 0;
+asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, browse::pass_plan plan,
+                               pass_planner adapt) {
+    client on;
+    std::optional<advice> problem;
     try {
-        const std::optional<advice> obstacle = co_await open_for_reading(run, pass, queue);
-        if (obstacle)
-            exit_status = run.fail(*obstacle);
-        else
-            exit_status = co_await read();
+        on = co_await browse::open_client(run.executor(), run.broker());
+        problem = co_await read_source(on, pass, plan, adapt);
     } catch (const error& fault) {
-        exit_status = run.fail(advise(fault, run.context(queue)));
+        const advice_context context = run.context(plan.queue);
+        if (plan.outlet != nullptr && fault.code() == errc::request_timed_out)
+            problem = advise_on_change(fault, context, "some tasks may be in both queues");
+        else
+            problem = advise(fault, context);
     }
-    co_await pass.close();
-    co_await pass.disconnect();
+    int exit_status = problem ? run.fail(*problem) : 0;
+    pass.copies().close();
+    co_await browse::close_client(on);
     if (pass.signal() != 0)
         exit_status =
             pass.signal() == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);

@@ -8,13 +8,23 @@
 
 namespace taskwire::tools::admin {
 
-/// Makes a pass over a work queue for `peek` or `move`: it refuses a queue that reading could harm,
-/// and closes everything at the end. `read` calls start() and reads; tasks that it keeps go back as
-/// a worker would hand them back. Returns the exit status, which is that of `read` if all is well.
-asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, std::string queue,
-                               std::function<asio::awaitable<int>()> read);
+/// What decides how a task that was read can go back to its queue.
+struct source_queue {
+    std::string name;
+    bool is_requeue_free = false; // it counts towards no delivery limit of the broker
+    bool is_ours = false;         // taskwire uses the queue, so its readers understand copies
+};
 
-/// Call it first in `read`, if tasks are to be published to the same broker.
-asio::awaitable<std::optional<advice>> check_for_alarm(browse::queue_pass& pass);
+/// Adapts a plan to its queue. Returns why the queue must not be read, if so.
+using pass_planner = std::function<std::optional<advice>(const source_queue&, browse::pass_plan&)>;
+
+/// Makes a pass for `peek` or `move`, on a connection of its own. It refuses a queue that reading
+/// could harm. Unless `adapt` decides otherwise, tasks that are kept go back as a worker would hand
+/// them back. Reports any problem, and returns the exit status.
+asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, browse::pass_plan plan,
+                               pass_planner adapt);
+
+/// True for the name of a retry queue or a lease queue. A copy would start its wait there again.
+bool is_timer_queue(std::string_view name);
 
 } // namespace taskwire::tools::admin

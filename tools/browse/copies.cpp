@@ -1,20 +1,24 @@
 #include <browse/copies.hpp>
 
 #include <task_format/headers.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <taskwire/wire.hpp>
 
-#include <cstddef>
 #include <utility>
 
 namespace taskwire::tools::browse {
 
-namespace {
-
-/// Properties of up to this size fit a frame of 8 KiB, the smallest that a client can ask for.
-constexpr std::size_t small_properties_size_max = 8'000;
-
-} // namespace
+/// A message_copy drops the dead-letter history, so what it tells is noted as a worker does it.
+message_copy copy_to_keep(const delivery& task, std::string_view login) {
+    message_copy copy(task.properties(), "", login);
+    const failure_record about = failure_of(task);
+    if (!about.error.empty())
+        append_if_absent(copy.headers(), error_header, about.error);
+    if (about.failed_at_s != 0)
+        append_if_absent(copy.headers(), failed_at_header, timestamp{about.failed_at_s});
+    return copy;
+}
 
 /// A copy that may be too large is sent alone, so that its second attempt keeps its place.
 asio::awaitable<void> publish_copy(carrier& by, std::string_view queue, message_copy& copy,

@@ -6,34 +6,74 @@
 #include <asio/redirect_error.hpp>
 #include <fmt/format.h>
 
+#include <exception>
 #include <utility>
 
 namespace taskwire::tools::browse {
 
+asio::awaitable<client> open_client(strand executor, connect_options to) {
+    client_options options;
+    options.connect = std::move(to);
+    options.recovery.reconnect_for = std::chrono::milliseconds::zero();
+    client opened = co_await client::open(executor, options);
+    co_return opened;
+}
+
+asio::awaitable<void> close_client(client which) {
+    std::error_code lost;
+    if (which)
+        co_await which.close(asio::redirect_error(asio::use_awaitable, lost));
+}
+
 queue_pass::queue_pass(const strand& executor, const connect_options& to, reporter& say)
-    : strand_(executor),
-      say_(say),
+    : say_(say),
       probe_changed_(executor),
       copies_(executor, with_alarm_reports(to)),
-      signals_(executor) {
-    how_.connect = to;
-    how_.recovery.reconnect_for = std::chrono::milliseconds::zero();
+      signals_(executor) {}
+
+asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
+    plan_ = std::move(plan);
+    if (plan_.outlet == nullptr)
+        plan_.outlet = &copies_;
+    reader_ = std::make_unique<queue_reader>(on, plan_.queue);
+    returner_ =
+        std::make_unique<returner>(on, *reader_, copies_, marks_, say_, plan_.queue, plan_.keeping);
+    pass_end end = pass_end::read;
+    std::exception_ptr thrown;
+    try {
+        end = co_await prepare();
+        if (end == pass_end::read)
+            co_await read_all();
+    } catch (const error&) {
+        thrown = std::current_exception();
+    }
+    co_await close();
+    if (thrown)
+        std::rethrow_exception(thrown);
+    co_return end;
 }
 
-asio::awaitable<void> queue_pass::connect() {
-    client_ = co_await client::open(strand_, how_);
-}
-
-asio::awaitable<bool> queue_pass::open(std::string queue) {
-    queue_ = std::move(queue);
-    reader_ = std::make_unique<queue_reader>(client_, queue_);
-    return reader_->open();
-}
-
-asio::awaitable<void> queue_pass::prepare(keeping_rules rules, std::string remedy) {
-    returner_ = std::make_unique<returner>(client_, *reader_, copies_, marks_, say_, queue_, rules,
-                                           std::move(remedy));
-    return returner_->prepare();
+asio::awaitable<pass_end> queue_pass::prepare() {
+    const bool is_there = co_await reader_->open();
+    if (!is_there)
+        co_return pass_end::no_such_queue;
+    if (plan_.limit)
+        reader_->limit(*plan_.limit);
+    if (plan_.approve) {
+        const bool is_approved = co_await plan_.approve();
+        if (!is_approved)
+            co_return pass_end::not_approved;
+    }
+    co_await returner_->prepare();
+    const bool is_blocked = co_await has_alarm();
+    if (!is_blocked)
+        co_return pass_end::read;
+    if (plan_.on_alarm == alarm_rule::refuse ||
+        (plan_.on_alarm == alarm_rule::requeue_if_free && returner_->is_requeue_counted()))
+        co_return pass_end::alarm;
+    say_.warning(alarm() + "; the remaining tasks are requeued instead of copied");
+    returner_->requeue_only();
+    co_return pass_end::read;
 }
 
 // --- alarms and signals
@@ -48,7 +88,7 @@ connect_options queue_pass::with_alarm_reports(connect_options to) {
 void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
     alarm_reason_ = reason;
     probe_changed_.now();
-    if (!is_started_) // find_alarm() returns it
+    if (!is_started_) // prepare() reports it
         return;
     say_.warning(describe_blocked(is_blocked, reason));
     if (is_blocked)
@@ -59,13 +99,13 @@ void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
 /// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
 /// It needs a body: the broker blocks after the content header, so an empty message is still
 /// routed, and its return can overtake the report.
-asio::awaitable<std::optional<std::string>> queue_pass::find_alarm() {
-    if (reader_->seems_empty())
-        co_return std::nullopt;
+asio::awaitable<bool> queue_pass::has_alarm() {
+    if (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty())
+        co_return false;
     try {
         co_await copies_.ready();
     } catch (const error&) {
-        co_return std::nullopt; // the first copy reports it
+        co_return false; // the first copy reports it
     }
     const auto is_returned = std::make_shared<bool>(false);
     is_probing_ = true;
@@ -76,18 +116,14 @@ asio::awaitable<std::optional<std::string>> queue_pass::find_alarm() {
     });
     while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
-    const bool has_alarm = copies_.is_blocked();
-    if (has_alarm || !*is_returned)
+    const bool is_blocked = copies_.is_blocked();
+    if (is_blocked || !*is_returned)
         co_await copies_.rest();
-    if (!has_alarm)
-        co_return std::nullopt;
-    co_return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
+    co_return is_blocked;
 }
 
-void queue_pass::start(carrier* outlet) {
-    is_started_ = true;
-    outlet_ = outlet != nullptr ? outlet : &copies_;
-    signals_.start([this](int number) { on_signal(number); });
+std::string queue_pass::alarm() const {
+    return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
 }
 
 /// The second signal has its usual effect: the broker takes all tasks back.
@@ -96,12 +132,32 @@ void queue_pass::on_signal(int number) {
     signals_.release();
     skip_rest();
     reader_->stop();
-    for (carrier* const each : {&copies_, outlet_})
+    for (carrier* const each : {&copies_, plan_.outlet})
         if (each->is_blocked()) // no confirm would come
             each->close();
 }
 
 // --- reading
+
+asio::awaitable<void> queue_pass::read_all() {
+    is_started_ = true;
+    signals_.start([this](int number) { on_signal(number); });
+    auto task = co_await next();
+    while (task) {
+        co_await plan_.visit(std::move(*task));
+        task = co_await next();
+    }
+    co_await plan_.outlet->drain();
+    task = co_await reader_->surplus();
+    while (task) {
+        if (!take_repeat(*task))
+            keep(std::move(*task));
+        task = co_await reader_->surplus();
+    }
+    if (plan_.conclude)
+        co_await plan_.conclude();
+    co_await returner_->finish();
+}
 
 asio::awaitable<std::optional<read_task>> queue_pass::next() {
     while (true) {
@@ -113,7 +169,8 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
             if (!take_repeat(*task))
                 co_return task;
         } else if (reader_->is_full()) {
-            co_await outlet_->drain(); // the outcomes settle the originals
+            if (plan_.make_room)
+                co_await plan_.make_room();
             co_await returner_->make_room();
         } else {
             co_return std::nullopt;
@@ -143,37 +200,15 @@ void queue_pass::show_progress() {
     }
 }
 
-asio::awaitable<void> queue_pass::end_reading() {
-    co_await outlet_->drain();
-    auto late = co_await reader_->surplus();
-    while (late) {
-        if (!take_repeat(*late))
-            keep(std::move(*late));
-        late = co_await reader_->surplus();
-    }
-}
-
-// --- the end
-
+/// Requeues what is still held.
 asio::awaitable<void> queue_pass::close() {
-    if (outlet_ != nullptr)
-        co_await outlet_->drain();
+    co_await plan_.outlet->drain();
     co_await copies_.drain();
     co_await copies_.rest();
-    if (returner_)
-        returner_->keep_all();
-    if (reader_) {
-        const bool are_back = co_await reader_->close();
-        if (!are_back)
-            returner_->warn_of_hidden_tasks();
-    }
-}
-
-asio::awaitable<void> queue_pass::disconnect() {
-    if (client_) {
-        std::error_code lost;
-        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
-    }
+    returner_->keep_all();
+    const bool are_back = co_await reader_->close(plan_.keeping.may_have_workers);
+    if (!are_back)
+        returner_->warn_of_hidden_tasks();
     signals_.stop();
     say_.line().erase();
 }

@@ -9,6 +9,7 @@
 
 #include <taskwire/client.hpp>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,46 +17,62 @@
 
 namespace taskwire::tools::browse {
 
+/// A client that does not reconnect: the broker takes all tasks back when a connection is lost.
+asio::awaitable<client> open_client(strand executor, connect_options to);
+/// Throws nothing, and accepts a null client.
+asio::awaitable<void> close_client(client which);
+
+/// What a pass does if it starts during a memory or disk alarm, which blocks copies.
+enum class alarm_rule {
+    ignore, // it does not check
+    refuse,
+    requeue_if_free, // and refuse where a requeue counts towards a delivery limit
+    requeue,
+};
+
+/// What the user of a queue_pass wants. Of the functions, only `visit` is required.
+struct pass_plan {
+    std::string queue;
+    keeping_rules keeping = {};
+    alarm_rule on_alarm = alarm_rule::refuse;
+    std::optional<std::uint64_t> limit = {}; // of tasks to read
+    /// Publishes the tasks that leave the queue, unless queue_pass::copies() does. It is borrowed.
+    carrier* outlet = nullptr;
+
+    /// Called when the tasks are counted, and none is read yet. False ends the pass.
+    std::function<asio::awaitable<bool>()> approve = {};
+    /// Gets each task once. The task must be acknowledged through reader() or kept, now or later.
+    std::function<asio::awaitable<void>(read_task)> visit = {};
+    /// Called when the reader needs room, to settle visited tasks.
+    std::function<asio::awaitable<void>()> make_room = {};
+    /// Called after the last visit, to settle the remaining tasks.
+    std::function<asio::awaitable<void>()> conclude = {};
+};
+
+enum class pass_end { read, no_such_queue, not_approved, alarm };
+
 /// One pass over the tasks that are in a queue at its start: what `failed`, `peek` and `move`
-/// share. Its user takes each task from next(), and either acknowledges it through reader() or
-/// keeps it. A lost connection ends the pass.
-///
-/// The order of calls is connect, open, prepare, find_alarm, start, next…, end_reading, finish.
-/// close() must follow in any case.
+/// share. A signal stops the reading, and a lost connection ends the pass.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
-/// *Errors*: throws taskwire::error, except from close().
 class queue_pass {
   public:
     queue_pass(const strand& executor, const connect_options& to, reporter& say);
 
-    asio::awaitable<void> connect();
-    /// Returns false if there is no such queue.
-    asio::awaitable<bool> open(std::string queue);
-    /// `remedy`: how to have a policy that loses no task.
-    asio::awaitable<void> prepare(keeping_rules rules, std::string remedy);
-    /// Describes the alarm that blocks copies, if there is one.
-    asio::awaitable<std::optional<std::string>> find_alarm();
-    /// From now on a signal stops the reading. `outlet` publishes the tasks that leave the queue,
-    /// unless copies() does; it is borrowed.
-    void start(carrier* outlet = nullptr);
+    /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
+    /// queue. *Errors*: throws taskwire::error.
+    asio::awaitable<pass_end> run(client on, pass_plan plan);
 
-    /// Nothing when the reading is over.
-    asio::awaitable<std::optional<read_task>> next();
+    // For the plan's functions, and for questions afterwards.
+
     void keep(read_task task) { returner_->add(std::move(task)); }
     /// The remaining tasks are read only if that keeps the order of the queue.
     void skip_rest() { skips_rest_ = true; }
-    /// Awaits the outcomes of the user's messages, and keeps the tasks that have come besides.
-    asio::awaitable<void> end_reading();
-    /// Puts the kept tasks back.
-    asio::awaitable<void> finish() { return returner_->finish(); }
-    /// Requeues what is still held. The connection stays, for further questions.
-    asio::awaitable<void> close();
-    asio::awaitable<void> disconnect();
-
-    const client& connection() const { return client_; }
     queue_reader& reader() { return *reader_; }
-    returner& kept() { return *returner_; }
+    /// How many kept tasks are now copies at the end of the queue.
+    std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
+    /// Describes the alarm of pass_end::alarm.
+    std::string alarm() const;
     carrier& copies() { return copies_; }
     const run_marks& marks() const { return marks_; }
     bool skips_rest() const { return skips_rest_; }
@@ -65,22 +82,23 @@ class queue_pass {
     int signal() const { return signal_; }
 
   private:
+    asio::awaitable<pass_end> prepare();
+    asio::awaitable<bool> has_alarm();
+    asio::awaitable<void> read_all();
+    asio::awaitable<std::optional<read_task>> next();
+    asio::awaitable<void> close();
     connect_options with_alarm_reports(connect_options to);
     void on_blocked(bool is_blocked, std::string_view reason);
     void on_signal(int number);
     bool take_repeat(read_task& task);
     void show_progress();
 
-    strand strand_;
     reporter& say_;
-    client_options how_;
-    client client_;
-    std::string queue_;
+    pass_plan plan_;
     std::unique_ptr<queue_reader> reader_;
     wake_up probe_changed_;
     std::string alarm_reason_; // as the broker gives it
     carrier copies_;
-    carrier* outlet_ = nullptr;
     run_marks marks_;
     std::unique_ptr<returner> returner_;
     end_signals signals_;

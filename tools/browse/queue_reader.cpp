@@ -268,7 +268,7 @@ void queue_reader::send_acks(page& of) {
 /// Waits until the messages are back. The end of a channel returns them as well, but as failed
 /// deliveries; and RabbitMQ 3.10 needs minutes if it has 20 000 of them. It holds back what comes
 /// after the first 32, and returns the last of them first, so they go in groups.
-asio::awaitable<bool> queue_reader::close() {
+asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
     auto ready = co_await count_now();
     std::uint32_t expected = ready.value_or(0);
     bool must_wait = true;
@@ -276,7 +276,9 @@ asio::awaitable<bool> queue_reader::close() {
         for (std::size_t i = 0; i < each.kept.size(); ++i) {
             each.from.nack(each.kept[i], true, asio::detached);
             ++expected;
-            if (must_wait && ((i + 1) % return_group_size == 0 || i + 1 == each.kept.size()))
+            const bool is_checked = !may_have_workers || i >= return_group_size;
+            if (must_wait &&
+                ((i + 1) % return_group_size == 0 || (is_checked && i + 1 == each.kept.size())))
                 must_wait = co_await await_ready(expected);
         }
         each.held -= std::exchange(each.kept, {}).size();

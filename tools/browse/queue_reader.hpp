@@ -94,8 +94,9 @@ class queue_reader {
     asio::awaitable<std::optional<std::uint32_t>> count_now();
 
     /// Requeues what was kept, and sends the last acknowledgements. Returns false if the broker's
-    /// count shows that requeued messages have not become ready.
-    asio::awaitable<bool> close();
+    /// count shows that requeued messages have not become ready. If the queue `may_have_workers`,
+    /// it does not wait for counts that only confirm the end.
+    asio::awaitable<bool> close(bool may_have_workers);
 
   private:
     static constexpr std::uint64_t no_limit = std::numeric_limits<std::uint32_t>::max();

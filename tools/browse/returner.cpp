@@ -14,9 +14,6 @@ namespace taskwire::tools::browse {
 
 namespace {
 
-/// From that version on a queue counts no task that is given back by basic.nack. Source:
-/// rabbit_fifo, return_one().
-constexpr broker_version forgives_returns{4, 3, 0};
 /// While unread tasks are in the queue, a copy too many may make it drop one of them. So it gets
 /// one copy, then as many as this, and never more at a time.
 constexpr std::size_t group_size = 20;
@@ -32,15 +29,15 @@ int priority_of(const delivery& task) {
 } // namespace
 
 returner::returner(client on, queue_reader& from, carrier& copies, const run_marks& marks,
-                   reporter& say, std::string queue, keeping_rules rules, std::string remedy)
+                   reporter& say, std::string queue, keeping_rules rules)
     : client_(std::move(on)),
       reader_(from),
       copies_(copies),
       marks_(marks),
       say_(say),
       queue_(std::move(queue)),
-      rules_(rules),
-      remedy_(std::move(remedy)) {}
+      rules_(std::move(rules)),
+      can_replace_(rules_.copy != nullptr) {}
 
 asio::awaitable<void> returner::prepare() {
     const table server = co_await client_.server_properties();
@@ -49,7 +46,7 @@ asio::awaitable<void> returner::prepare() {
 }
 
 void returner::add(read_task task) {
-    if (can_replace_)
+    if (can_replace_ && (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))
         tasks_.push_back(std::move(task));
     else
         reader_.keep(task.where);
@@ -106,7 +103,7 @@ void returner::keep(std::vector<read_task>& tasks) {
 }
 
 void returner::warn_of_hidden_tasks() {
-    if (!is_counted_ && !reader_.has_company()) {
+    if (!is_counted_ && !reader_.has_company() && !rules_.may_have_workers) {
         say_.warning(
             fmt::format("the tasks that were requeued in '{}' are not visible yet; a policy "
                         "with delayed-retry-type hides them until its delay has passed",
@@ -147,7 +144,7 @@ asio::awaitable<void> returner::replace_all() {
 asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
     const bool is_rest = reader_.has_read_all();
     std::optional<std::uint32_t> before;
-    if (is_rest || !has_replaced_)
+    if (!rules_.may_have_workers && (is_rest || !has_replaced_))
         before = co_await reader_.count_now();
     is_copied_.assign(group.size(), false);
     bool is_taken = co_await copy(group, is_rest ? group.size() : 1);
@@ -162,7 +159,7 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
         const std::string lost = holds_all ? "" : fmt::format("; {} are lost", dropped);
         say_.warning_once(fmt::format("'{}' has a length limit and drops tasks{}; this policy "
                                       "keeps them: {}",
-                                      queue_, lost, remedy_));
+                                      queue_, lost, rules_.safe_policy));
         if (holds_all)
             co_await remove_copies();
         if (holds_all || dropped >= before) // the copies are lost, or some of them
@@ -248,6 +245,7 @@ asio::awaitable<void> returner::remove_copies() {
 void returner::settle(const std::vector<read_task>& group) {
     for (std::size_t i = 0; i < group.size(); ++i) {
         if (is_copied_[i]) {
+            ++replaced_count_;
             ++queued_copies_[priority_of(group[i].message)];
             reader_.acknowledge(group[i].where, [](settle_result) {});
         } else {

@@ -26,9 +26,8 @@ namespace taskwire::tools::browse {
 /// *Thread safety*: none; everything on the strand.
 class returner {
   public:
-    /// `remedy`: how to have a policy that loses no task.
     returner(client on, queue_reader& from, carrier& copies, const run_marks& marks, reporter& say,
-             std::string queue, keeping_rules rules, std::string remedy);
+             std::string queue, keeping_rules rules);
 
     /// Call it when the reader is open.
     asio::awaitable<void> prepare();
@@ -52,6 +51,7 @@ class returner {
     void keep_all();
     /// Call it if requeued tasks have not become ready.
     void warn_of_hidden_tasks();
+    std::uint64_t replaced_count() const { return replaced_count_; }
 
   private:
     void keep(std::vector<read_task>& tasks);
@@ -70,14 +70,14 @@ class returner {
     reporter& say_;
     std::string queue_;
     keeping_rules rules_;
-    std::string remedy_;
     std::vector<read_task> tasks_;
     std::vector<read_task> repeats_;
     std::map<int, std::uint64_t> queued_copies_; // of this run that it has not read, by priority
     bool is_counted_ = true;                     // a return, as a failed delivery
     bool is_long_ = false;                       // the queue: not all of it can be held
-    bool can_replace_ = true;                    // as far as we know
+    bool can_replace_;                           // as far as we know
     std::vector<bool> is_copied_;                // of a group, each task in turn
+    std::uint64_t replaced_count_ = 0;
     bool has_replaced_ = false;
 };
 

@@ -25,7 +25,7 @@ full_screen::full_screen(const asio::any_io_executor& executor, painter paint,
                          std::function<void(char)> on_key)
     : paint_(std::move(paint)),
       on_key_(std::move(on_key)),
-      signals_(executor, SIGWINCH, SIGTSTP),
+      signals_(executor, SIGWINCH, SIGTSTP, SIGQUIT),
       keys_(executor) {
     if (::isatty(STDIN_FILENO) == 1) {
         std::error_code no_keys;
@@ -81,7 +81,10 @@ void full_screen::await_signal() {
     signals_.async_wait([this](std::error_code cancelled, int number) {
         if (cancelled || is_closed_)
             return;
-        if (number == SIGTSTP) {
+        if (number == SIGQUIT) {
+            close(); // which restores the signal's default action
+            std::raise(SIGQUIT);
+        } else if (number == SIGTSTP) {
             leave();
             std::raise(SIGSTOP);
             enter();

@@ -15,7 +15,7 @@
 namespace taskwire::tools {
 
 /// The terminal on stdout as a screen that is redrawn. It restores the terminal when it is closed,
-/// and while the program is suspended by Ctrl-Z.
+/// when SIGQUIT ends the program, and while the program is suspended by Ctrl-Z.
 /// *Lifetimes*: it must outlive the run of its event loop. *Thread safety*: none.
 class full_screen {
   public:

@@ -13,11 +13,7 @@ namespace taskwire::tools::failed {
 /// `id` is for a task without one; `login` is the user we publish as.
 message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login);
 
-/// The copy that takes the task's place in the failed queue, where the broker then counts its
-/// deliveries from 0. A task without an id gets none: it keeps the name that `ls` has shown.
-message_copy copy_to_keep(const delivery& task, std::string_view login);
-
-/// True if that copy would lack the dead-letter history or the sender's user_id.
+/// True if browse::copy_to_keep() would lack the dead-letter history or the sender's user_id.
 bool is_altered_by_copying(const delivery& task, std::string_view login);
 
 } // namespace taskwire::tools::failed

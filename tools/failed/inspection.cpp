@@ -1,6 +1,7 @@
 #include <failed/inspection.hpp>
 
 #include <broker/policy.hpp>
+#include <browse/unknown_outcome.hpp>
 #include <failed/copies.hpp>
 #include <failed/listing.hpp>
 #include <io/confirmation.hpp>
@@ -44,6 +45,7 @@ inspection::inspection(asio::io_context& io, failed_options& options, const conn
                        reporter& say)
     : io_(io),
       options_(options),
+      to_(to),
       say_(say),
       context_(make_advice_context(say.tool(), to, options.failed_queue)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
@@ -68,9 +70,11 @@ asio::awaitable<void> inspection::work() {
     } catch (const error& fault) {
         failure.emplace(fault);
     }
-    if (failure)
+    const bool changes = options_.what == action::retry || options_.what == action::remove;
+    if (failure && changes && result_.matched > 0 && failure->code() == errc::request_timed_out)
+        fail(advise_on_change(*failure, context_, "list the failed tasks to see which are left"));
+    else if (failure)
         fail(advise(*failure, context_));
-    co_await pass_.close();
     result_.ended_by = pass_.signal();
     if (has_looked_) {
         if (!result_.is_cut_short())
@@ -81,29 +85,22 @@ asio::awaitable<void> inspection::work() {
         if (result_.has_found_none() && say_.verbosity() >= 0)
             co_await count_waiting();
     }
-    co_await pass_.disconnect();
+    co_await browse::close_client(client_);
 }
 
 asio::awaitable<void> inspection::inspect() {
-    co_await pass_.connect();
+    client_ = co_await browse::open_client(strand_, to_);
     co_await correct_names();
-    const bool is_there = co_await pass_.open(options_.failed_queue);
-    if (!is_there) {
+    const browse::pass_end end = co_await pass_.run(client_, make_plan());
+    if (end == browse::pass_end::no_such_queue)
         co_await explain_missing_queue();
+    if (end == browse::pass_end::alarm)
+        fail({fmt::format("{}, so no task of '{}' was read", pass_.alarm(), options_.failed_queue),
+              "try again when the alarm has ended", exit_code::temporary});
+    if (end != browse::pass_end::read)
         co_return;
-    }
-    const bool goes_on = co_await is_wanted();
-    if (!goes_on)
-        co_return;
-    const browse::keeping_rules rules{copy_to_keep, is_altered_by_copying};
-    co_await pass_.prepare(rules, safe_policy(options_.queue, context_.vhost));
-    const bool may_read = co_await check_for_alarm();
-    if (!may_read)
-        co_return;
-    pass_.start();
     has_looked_ = true;
-    result_.present = pass_.reader().count().value_or(0);
-    co_await read_all();
+    result_.present = std::max<std::uint64_t>(result_.present, pass_.reader().count().value_or(0));
     result_.has_company = pass_.has_company();
     result_.held_elsewhere = pass_.reader().held_elsewhere();
     if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
@@ -122,39 +119,29 @@ asio::awaitable<void> inspection::correct_names() {
         options_.failed_queue != failed_queue_of(typed)) {
         co_return;
     }
-    const bool has_failed_queue = co_await may_exist(pass_.connection(), options_.failed_queue);
+    const bool has_failed_queue = co_await may_exist(client_, options_.failed_queue);
     if (!has_failed_queue) {
         options_.queue = work;
         options_.failed_queue = typed;
     }
 }
 
-/// Returns false if an alarm rules the run out. `rm` always goes on: it may be what ends the alarm.
-asio::awaitable<bool> inspection::check_for_alarm() {
-    const std::optional<std::string> found = co_await pass_.find_alarm();
-    if (!found)
-        co_return true;
-    const std::string& alarm = *found;
-    if (options_.what == action::retry ||
-        (options_.what != action::remove && pass_.kept().is_requeue_counted())) {
-        fail({fmt::format("{}, so no task of '{}' was read", alarm, options_.failed_queue),
-              "try again when the alarm has ended", exit_code::temporary});
-        co_return false;
-    }
-    say_.warning(fmt::format("{}; the remaining tasks are requeued instead of copied", alarm));
-    pass_.kept().requeue_only();
-    co_return true;
+/// `rm` goes on during an alarm, because it may be what ends the alarm.
+browse::pass_plan inspection::make_plan() {
+    using browse::alarm_rule;
+    return {.queue = options_.failed_queue,
+            .keeping = {.copy = browse::copy_to_keep,
+                        .prefers_requeue = is_altered_by_copying,
+                        .safe_policy = safe_policy(options_.queue, context_.vhost)},
+            .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
+                        : options_.what == action::remove ? alarm_rule::requeue
+                                                          : alarm_rule::requeue_if_free,
+            .approve = [this] { return is_wanted(); },
+            .visit = [this](read_task task) { return consider(std::move(task)); },
+            .conclude = [this] { return treat_candidates(); }};
 }
 
-asio::awaitable<void> inspection::read_all() {
-    for (;;) {
-        auto task = co_await pass_.next();
-        if (!task)
-            break;
-        co_await consider(*task);
-    }
-    result_.present = std::max(result_.present, pass_.reader().read());
-    co_await pass_.end_reading();
+asio::awaitable<void> inspection::treat_candidates() {
     for (read_task& each : candidates_) {
         failed_task about = describe(each.message);
         result_.checked -= pass_.skips_rest() ? 1 : 0; // it is unknown whether this one was meant
@@ -163,7 +150,6 @@ asio::awaitable<void> inspection::read_all() {
         else
             pass_.keep(std::move(each));
     }
-    co_await pass_.finish();
 }
 
 /// No method lists queues, so this asks for the retry queues that the options imply. The result is
@@ -171,7 +157,7 @@ asio::awaitable<void> inspection::read_all() {
 asio::awaitable<void> inspection::count_waiting() {
     const auto times = with_delay_queue_times(options_.retries.times);
     try {
-        const table server = co_await pass_.connection().server_properties();
+        const table server = co_await client_.server_properties();
         std::vector<std::string> queues;
         for (const std::chrono::milliseconds time : times) {
             queues.push_back(retry_queue_name(options_.queue, time));
@@ -179,7 +165,7 @@ asio::awaitable<void> inspection::count_waiting() {
                 queues.push_back(retry_queue_name(options_.queue, time, retry_priority::high));
         }
         for (const std::string& queue : queues) {
-            const auto ready = co_await count_ready(pass_.connection(), queue);
+            const auto ready = co_await count_ready(client_, queue);
             result_.waiting += ready.value_or(0);
         }
     } catch (const error& fault) {
@@ -189,7 +175,7 @@ asio::awaitable<void> inspection::count_waiting() {
 
 /// The failed queue is made when the first task fails, unless a worker has made both.
 asio::awaitable<void> inspection::explain_missing_queue() {
-    const bool has_worked = co_await may_exist(pass_.connection(), options_.queue);
+    const bool has_worked = co_await may_exist(client_, options_.queue);
     if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
         has_looked_ = true;
         co_return;
@@ -211,7 +197,9 @@ asio::awaitable<bool> inspection::is_wanted() {
     co_return is_confirmed;
 }
 
-asio::awaitable<void> inspection::consider(read_task& task) {
+asio::awaitable<void> inspection::consider(read_task task) {
+    has_looked_ = true;
+    ++result_.present;
     failed_task about = describe(task.message);
     if (about.failed_at_s > now_s_ && task.message.properties().priority.value_or(0) > 0)
         pass_.reader().note_arrival(); // it has overtaken tasks that were there at the start
@@ -301,8 +289,13 @@ void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     }
     if (outcome.code() == reply_code::access_refused)
         return fail(advise(outcome.code(), outcome.text(), context_));
-    say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
-                                  to_string(outcome.what()), outcome.text()));
+    if (outcome.what() == publish_outcome::kind::unknown)
+        say_.warning_once(fmt::format(
+            "'{}' did not confirm a task ({}), so the outcome is unknown; it may be in both queues",
+            options_.queue, outcome.text()));
+    else
+        say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
+                                      to_string(outcome.what()), outcome.text()));
     if (concerns_all(outcome))
         pass_.skip_rest();
 }

@@ -31,12 +31,12 @@ class inspection {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
-    asio::awaitable<bool> check_for_alarm();
-    asio::awaitable<void> read_all();
+    browse::pass_plan make_plan();
+    asio::awaitable<void> treat_candidates();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<bool> is_wanted();
     asio::awaitable<void> count_waiting();
-    asio::awaitable<void> consider(browse::read_task& task);
+    asio::awaitable<void> consider(browse::read_task task);
     void show(const delivery& task);
     asio::awaitable<void> treat(browse::read_task task, failed_task about);
     asio::awaitable<void> retry(browse::read_task task);
@@ -45,9 +45,11 @@ class inspection {
 
     asio::io_context& io_;
     failed_options& options_;
+    connect_options to_;
     reporter& say_;
     advice_context context_;
     strand strand_;
+    client client_;
     browse::queue_pass pass_;
     uuid_source new_ids_;
     id_finder names_;

@@ -4,6 +4,7 @@
 #include <task_format/roll_call.hpp>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,6 +15,15 @@ namespace taskwire::tools::status {
 using count = std::optional<std::uint64_t>;
 
 enum class queue_state { available, missing, unavailable, forbidden };
+
+/// How much a status may cost the broker. A quorum queue whose leader is busy or missing reports
+/// zeros, and only basic.get tells the difference. But that can catch a task that is just arriving.
+enum class rigor {
+    light,      // zeros are believed
+    usual,      // zeros are proven, unless workers are active
+    proven,     // all zeros are proven
+    exhaustive, // and what was missing before is checked again
+};
 
 /// A queue and its workers at one moment. All views of a queue are made from this.
 struct queue_status {
@@ -26,12 +36,17 @@ struct queue_status {
     count failed = {};
     count consumers = {};
     std::optional<bool> is_paused = {};
-    std::vector<std::string> retry_queues = {}; // those that exist
+    std::map<std::string, std::uint64_t> retry_queues = {}; // those that exist, with their counts
+    bool has_failed_queue = false;
 
     std::vector<worker_report> workers = {};
     count silent_workers = {};           // they take part in roll calls, but have not answered
     std::vector<std::string> notes = {}; // why something is unknown
 
+    /// True if waiting will probably not help.
+    bool is_mistaken() const {
+        return state == queue_state::missing || state == queue_state::forbidden;
+    }
     /// Over the workers that have answered.
     std::uint64_t sum(std::uint64_t worker_report::* field) const {
         std::uint64_t result = 0;

@@ -14,7 +14,7 @@ constexpr int round_count_max = 5;
 constexpr std::chrono::milliseconds roll_call_close_time{200}; // a blocked connection cannot close
 
 bool is_complete(const roll_call& call) {
-    return call.refusal || call.answers.size() >= call.listener_count;
+    return call.refusal || call.is_unroutable || call.answers.size() >= call.listener_count;
 }
 
 } // namespace
@@ -65,6 +65,7 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
     const auto on_answer = [this, &call](std::error_code fault, const delivery& answer) {
         --open_count_;
         answered_.now();
+        call.is_unroutable = call.is_unroutable || fault == reply_code::no_route;
         const bool is_missed = fault == errc::call_timed_out || fault == reply_code::no_route;
         if (fault && !is_missed) {
             const std::optional<close_reason> why = rpc_ ? rpc_.reason() : std::nullopt;

@@ -20,9 +20,11 @@ struct roll_call {
     std::string address;            // the queue from which its workers take questions
     std::size_t listener_count = 0; // its consumers
     std::optional<bool> is_paused = {};
+    bool is_probe = false; // that queue was missing, and one question checks whether it still is
 
     std::vector<worker_report> answers = {};
     std::optional<error> refusal = {}; // why the questions could not be sent
+    bool is_unroutable = false;        // there is no queue at the address
 };
 
 /// Asks workers, on a connection of its own, because an alarm blocks one that publishes.

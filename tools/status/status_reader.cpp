@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -14,27 +15,32 @@ namespace taskwire::tools::status {
 
 namespace {
 
-constexpr std::chrono::seconds missing_time{5};
+constexpr std::chrono::milliseconds recount_pause{20};
+
+error not_found() {
+    return error(failure{make_error_code(reply_code::not_found)});
+}
+
+std::uint64_t count_unexplained(const queue_status& of) {
+    return of.other_consumers().value_or(0) + of.silent_workers.value_or(0);
+}
 
 void add_note(queue_status& of, std::string text) {
     if (std::ranges::count(of.notes, text) == 0)
         of.notes.push_back(std::move(text));
 }
 
-/// A quorum queue without a leader reports zeros, and only basic.get tells the difference. But that
-/// could catch a task that is just arriving, so it is left out where polling workers vouch for the
-/// queue.
+/// Workers that poll a queue would notice if it had no leader.
 bool is_vouched_for(const queue_status& of) {
     return !of.workers.empty() && std::ranges::none_of(of.workers, [](const worker_report& each) {
-        return each.is_queue_unavailable || each.consumers > 0;
+        return each.is_queue_unavailable ||
+               (each.consumers > 0 && each.running + each.prefetched == 0);
     });
 }
 
-std::vector<std::string> retry_queues_of(const queue_status& of, const retry_delays& given,
+std::vector<std::string> retry_queues_of(const queue_status& of,
+                                         std::vector<std::chrono::milliseconds> times,
                                          const broker_version& version) {
-    std::vector<std::chrono::milliseconds> times = given.times;
-    for (const worker_report& each : of.workers)
-        times.insert(times.end(), each.retry_delays.begin(), each.retry_delays.end());
     std::vector<std::string> result;
     for (const std::chrono::milliseconds time : with_delay_queue_times(std::move(times))) {
         result.push_back(retry_queue_name(of.queue, time));
@@ -59,49 +65,126 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
     return options_.failed_queue.empty() ? failed_queue_of(queue) : options_.failed_queue;
 }
 
-asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues) {
+asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
+                                                               rigor how) {
+    if (how == rigor::exhaustive)
+        refresh();
     const broker_version version = co_await by_.version();
-    std::vector<queue_status> result;
-    std::vector<roll_call> calls;
-    for (std::string& name : queues) {
-        queue_status& added = result.emplace_back();
-        added.queue = std::move(name);
-        co_await read_pause_of(added);
-        roll_call call = co_await prepare_roll_call(added);
-        calls.push_back(std::move(call));
+    std::vector<queue_status> result(queues.size());
+    std::vector<queue_status*> all;
+    for (std::size_t at = 0; at < queues.size(); ++at) {
+        result[at].queue = std::move(queues[at]);
+        co_await read_pause_of(result[at]);
+        all.push_back(&result[at]);
     }
-    co_await caller_.ask(calls, options_.answer_time);
-    for (std::size_t at = 0; at < result.size(); ++at) {
-        queue_status& each = result[at];
-        add_answers(each, std::move(calls[at]));
-        const bool is_news = std::ranges::any_of(each.workers, &worker_report::is_paused) &&
-                             missing_until_.erase(pause_marker_of(each.queue)) > 0;
-        if (is_news)
+    co_await find_workers(all, how);
+    for (queue_status& each : result) {
+        if (std::ranges::any_of(each.workers, &worker_report::is_paused) &&
+            refusals_.suspect(pause_marker_of(each.queue)))
             co_await read_pause_of(each);
-        co_await count_tasks(each, version);
+        learn_from(each);
+        if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
+            co_await count_other_tasks(each, version, how);
     }
     co_return result;
+}
+
+/// Workers create the failed queue and the retry queues as they need them, in the order of --retry.
+void status_reader::learn_from(const queue_status& of) {
+    history& known = histories_[of.queue];
+    const std::uint64_t retried = of.sum(&worker_report::retried);
+    const std::uint64_t failed = of.sum(&worker_report::failed);
+    if (failed > 0 && failed != known.failed)
+        refusals_.suspect(failed_queue_for(of.queue));
+    for (const worker_report& each : of.workers) {
+        known.retry_times.insert(each.retry_delays.begin(), each.retry_delays.end());
+        if (each.retried == 0 || retried == known.retried)
+            continue;
+        for (const std::chrono::milliseconds time : each.retry_delays)
+            if (refusals_.suspect(retry_queue_name(of.queue, time)))
+                break;
+    }
+    known.unexplained = count_unexplained(of);
+    known.retried = retried;
+    known.failed = failed;
 }
 
 // --- the pause and the roll call
 
 asio::awaitable<void> status_reader::read_pause_of(queue_status& of) {
     const std::string marker = pause_marker_of(of.queue);
-    if (is_known_as_missing(marker)) {
-        of.is_paused = false;
-        co_return;
+    std::optional<error> refusal;
+    if (const error* known = refusals_.find(marker, clock::now())) {
+        refusal.emplace(*known);
+    } else {
+        try {
+            const bool is_paused = co_await read_pause(by_, of.queue);
+            if (!is_paused)
+                refusal.emplace(not_found());
+        } catch (const error& fault) {
+            refusal.emplace(fault);
+        }
+        if (refusal && is_channel_error(*refusal))
+            refusals_.add(marker, *refusal, clock::now());
+        else
+            refusals_.erase(marker);
     }
-    try {
-        of.is_paused = co_await read_pause(by_, of.queue);
-        if (of.is_paused == false)
-            missing_until_[marker] = clock::now() + missing_time;
-    } catch (const error& fault) {
-        add_note(of, "cannot check for a pause: " + advise_on(fault, of.queue).problem);
+    if (!refusal || refusal->code() == reply_code::not_found)
+        of.is_paused = !refusal;
+    else
+        add_note(of, "cannot check for a pause: " + advise_on(*refusal, of.queue).problem);
+}
+
+/// The broker counts consumers at another moment than the workers do. Meanwhile workers start and
+/// stop, and a quorum queue counts each fetched task as a consumer. So a new difference is believed
+/// only if it lasts.
+asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor how) {
+    queues = co_await call_roll(queues, how);
+    const auto end = clock::now() + options_.answer_time / 2;
+    wake_up pause(co_await asio::this_coro::executor);
+    while (!queues.empty() && clock::now() < end) {
+        co_await pause.wait_for(recount_pause);
+        queues = co_await call_roll(queues, how);
     }
 }
 
-asio::awaitable<roll_call> status_reader::prepare_roll_call(queue_status& of) {
+/// Returns the queues that should be asked again.
+asio::awaitable<std::vector<queue_status*>>
+status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
+    std::vector<roll_call> calls;
+    for (const queue_status* each : queues) {
+        roll_call call = co_await prepare_roll_call(*each);
+        calls.push_back(std::move(call));
+    }
+    co_await caller_.ask(calls, options_.answer_time);
+    std::vector<queue_status*> doubtful;
+    for (std::size_t at = 0; at < queues.size(); ++at) {
+        queue_status& each = *queues[at];
+        const bool has_first_worker = calls[at].is_probe && !calls[at].answers.empty();
+        if (has_first_worker) {
+            refusals_.erase(calls[at].address);
+            refusals_.erase(each.queue);
+        }
+        add_answers(each, std::move(calls[at]));
+        co_await count_ready_tasks(each, how);
+        if (has_first_worker ||
+            (each.silent_workers && count_unexplained(each) > histories_[each.queue].unexplained))
+            doubtful.push_back(&each);
+    }
+    co_return doubtful;
+}
+
+/// The broker logs no error when it returns a question, so that checks a missing queue for free.
+asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of) {
     roll_call call{.address = roll_call_queue_of(of.queue), .is_paused = of.is_paused};
+    if (!can_probe_ && is_known_as_missing(call.address))
+        refusals_.suspect(call.address);
+    if (can_probe_ && is_known_as_missing(call.address) &&
+        call.address.size() <= short_string_size_max) {
+        call.is_probe = true;
+        call.listener_count = 1;
+        co_return call;
+    }
     try {
         const queue_answer answer = co_await ask_for(call.address, false);
         if (const auto* counts = std::get_if<queue_counts>(&answer))
@@ -112,23 +195,36 @@ asio::awaitable<roll_call> status_reader::prepare_roll_call(queue_status& of) {
     co_return call;
 }
 
-void status_reader::add_answers(queue_status& of, roll_call call) const {
+void status_reader::add_answers(queue_status& of, roll_call call) {
     of.workers = std::move(call.answers);
     std::ranges::sort(of.workers, {}, [](const worker_report& each) {
         return std::tie(each.host, each.pid, each.id);
     });
-    if (call.refusal)
-        add_note(of, "cannot ask the workers: " + advise_on(*call.refusal, of.queue).problem);
-    else
-        of.silent_workers = call.listener_count - std::min(call.listener_count, of.workers.size());
+    if (call.is_probe && !call.is_unroutable)
+        refusals_.suspect(call.address);
+    if (call.is_probe || call.is_unroutable)
+        call.listener_count = 0;
+    of.silent_workers = call.listener_count - std::min(call.listener_count, of.workers.size());
+    const bool is_forbidden = call.refusal && call.refusal->code() == reply_code::access_refused;
+    can_probe_ = can_probe_ && !(call.is_probe && is_forbidden);
+    if (!call.refusal || call.is_probe)
+        return;
+    of.silent_workers.reset();
+    add_note(of, "cannot ask the workers: " + advise_on(*call.refusal, of.queue).problem);
+    if (is_forbidden && call.listener_count > 0) // otherwise ask_for() has added it
+        refusals_.add(call.address, *call.refusal, clock::now());
 }
 
 // --- the broker's counts
 
-asio::awaitable<void> status_reader::count_tasks(queue_status& of, broker_version version) {
-    missing_until_.erase(of.queue);
+asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor how) {
+    of.state = queue_state::available;
+    of.problem.reset();
+    of.ready = of.consumers = std::nullopt;
+    refusals_.suspect(of.queue); // the user expects it to exist
+    const bool needs_proof = how == rigor::usual ? !is_vouched_for(of) : how != rigor::light;
     try {
-        const queue_answer answer = co_await ask_for(of.queue, !is_vouched_for(of));
+        const queue_answer answer = co_await ask_for(of.queue, needs_proof);
         if (const auto* counts = std::get_if<queue_counts>(&answer)) {
             of.ready = counts->ready;
             of.consumers = counts->consumers;
@@ -145,13 +241,19 @@ asio::awaitable<void> status_reader::count_tasks(queue_status& of, broker_versio
         of.state = is_refused ? queue_state::forbidden : queue_state::unavailable;
         of.problem = advise_on(fault, of.queue);
     }
-    if (of.problem)
-        co_return;
-    // Tasks arrive in the other queues all the time while somebody works.
-    const bool needs_proof = of.consumers == 0U && of.workers.empty();
+}
+
+asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_version version,
+                                                       rigor how) {
+    // Tasks arrive in these queues all the time while somebody works.
+    const bool is_quiet = of.consumers == 0U && of.workers.empty();
+    const bool needs_proof = how == rigor::usual ? is_quiet : how != rigor::light;
     of.failed = co_await count_in(failed_queue_for(of.queue), needs_proof, of);
+    of.has_failed_queue = !is_known_as_missing(failed_queue_for(of.queue));
+    std::vector<std::chrono::milliseconds> times = options_.retries.times;
+    std::ranges::copy(histories_[of.queue].retry_times, std::back_inserter(times));
     of.waiting = 0;
-    for (const std::string& name : retry_queues_of(of, options_.retries, version)) {
+    for (const std::string& name : retry_queues_of(of, times, version)) {
         const count found = co_await count_in(name, needs_proof, of);
         if (!found) {
             of.waiting.reset();
@@ -159,7 +261,7 @@ asio::awaitable<void> status_reader::count_tasks(queue_status& of, broker_versio
         }
         of.waiting = of.waiting.value_or(0) + *found;
         if (!is_known_as_missing(name))
-            of.retry_queues.push_back(name);
+            of.retry_queues[name] = *found;
     }
 }
 
@@ -182,23 +284,29 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
     queue_answer answer = no_such_queue{};
     if (is_known_as_missing(queue))
         co_return answer;
+    if (const error* known = refusals_.find(queue, clock::now()))
+        throw *known;
     try {
         if (needs_proof && queue.size() <= short_string_size_max)
             answer = co_await survey(by_, queue);
         else if (queue.size() <= short_string_size_max)
             answer = co_await read_queue_counts(by_, queue);
     } catch (const error& fault) {
+        if (fault.code() == reply_code::access_refused)
+            refusals_.add(queue, fault, clock::now());
         if (fault.code() != reply_code::not_found || is_away(fault))
             throw;
     }
     if (std::holds_alternative<no_such_queue>(answer))
-        missing_until_[queue] = clock::now() + missing_time;
+        refusals_.add(queue, not_found(), clock::now());
+    else
+        refusals_.erase(queue);
     co_return answer;
 }
 
 bool status_reader::is_known_as_missing(const std::string& name) const {
-    const auto found = missing_until_.find(name);
-    return found != missing_until_.end() && clock::now() < found->second;
+    const error* const known = refusals_.find(name, clock::now());
+    return known != nullptr && known->code() == reply_code::not_found;
 }
 
 advice status_reader::advise_on(const error& fault, const std::string& queue) const {

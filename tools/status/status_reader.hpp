@@ -2,11 +2,13 @@
 
 #include <broker/queues.hpp>
 #include <status/queue_status.hpp>
+#include <status/refusal_cache.hpp>
 #include <status/roll_caller.hpp>
 #include <task_format/retry_delays.hpp>
 
 #include <chrono>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +18,7 @@ struct reader_options {
     retry_delays retries;                         // besides those that the workers report
     std::string failed_queue = {};                // "": QUEUE.failed
     std::chrono::milliseconds answer_time{1'000}; // of the workers
+    bool counts_leftovers = false;                // the failed and retry queues of a missing queue
 };
 
 /// Reads the status of queues. It creates nothing, and connects again when it needs to.
@@ -25,9 +28,10 @@ class status_reader {
     status_reader(const strand& executor, const connect_options& to, reader_options options);
 
     /// *Errors*: throws taskwire::error if the broker cannot be reached.
-    asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues);
+    asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
+                                                    rigor how = rigor::usual);
     /// Forgets which queues and markers were missing.
-    void refresh() { missing_until_.clear(); }
+    void refresh() { refusals_.clear(); }
     /// For good, and without waiting.
     void close();
 
@@ -37,10 +41,23 @@ class status_reader {
   private:
     using clock = std::chrono::steady_clock;
 
-    asio::awaitable<roll_call> prepare_roll_call(queue_status& of);
+    /// What earlier reads of a queue have found.
+    struct history {
+        std::set<std::chrono::milliseconds> retry_times; // also of workers that have left
+        std::uint64_t unexplained = 0;                   // silent workers and other consumers
+        std::uint64_t retried = 0;
+        std::uint64_t failed = 0;
+    };
+
     asio::awaitable<void> read_pause_of(queue_status& of);
-    void add_answers(queue_status& of, roll_call call) const;
-    asio::awaitable<void> count_tasks(queue_status& of, broker_version version);
+    asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor how);
+    asio::awaitable<std::vector<queue_status*>> call_roll(std::vector<queue_status*> queues,
+                                                          rigor how);
+    asio::awaitable<roll_call> prepare_roll_call(const queue_status& of);
+    void add_answers(queue_status& of, roll_call call);
+    void learn_from(const queue_status& of);
+    asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
+    asio::awaitable<void> count_other_tasks(queue_status& of, broker_version version, rigor how);
     /// `needs_proof`: a zero counts only if the queue's leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
     /// 0 if it is missing.
@@ -51,8 +68,9 @@ class status_reader {
     reader_options options_;
     carrier by_;
     roll_caller caller_;
-    /// The broker logs each question about something that is missing as an error.
-    std::map<std::string, clock::time_point> missing_until_;
+    refusal_cache refusals_;
+    std::map<std::string, history> histories_;
+    bool can_probe_ = true; // the user may publish questions
 };
 
 } // namespace taskwire::tools::status

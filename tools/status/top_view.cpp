@@ -9,7 +9,9 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <numeric>
 #include <span>
+#include <tuple>
 
 namespace taskwire::tools::status {
 
@@ -79,8 +81,38 @@ std::string spell_time_left(const trend& of) {
     return left ? format_duration(*left) : "-";
 }
 
+/// Greater for a queue that needs attention more urgently.
+auto trouble_of(const queue_status& of) {
+    const bool is_unserved = of.ready > 0U && of.consumers == 0U && of.workers.empty();
+    const bool has_sick_worker =
+        of.silent_workers > 0U ||
+        std::ranges::any_of(of.workers, [](const auto& each) { return !each.not_ready.empty(); });
+    return std::tuple(of.state != queue_state::available, of.is_paused == true, has_sick_worker,
+                      of.failed > 0U, is_unserved, of.ready > 0U);
+}
+
+/// Drops columns from the right, and then shortens the names, so that the state stays visible.
+std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t width) {
+    constexpr std::size_t column_count_min = 3; // name, ready and state
+    constexpr std::size_t name_width_min = 5;
+    for (std::size_t name_width = width;;) {
+        const std::size_t column_count = rows.front().size();
+        std::vector<std::string> lines =
+            align_rows(rows, fmt::format("<{}<", std::string(column_count - 2, '>')));
+        if (join_lines(lines, width) == join_lines(lines) || name_width <= name_width_min)
+            return lines;
+        name_width -= column_count == column_count_min ? 1 : 0;
+        for (text_row& row : rows) {
+            if (column_count > column_count_min)
+                row.erase(row.end() - 2);
+            cut_to_width(row.front(), name_width);
+        }
+    }
+}
+
 /// The rows of `status`, with rates in place of the number of workers, which are listed below.
-std::vector<std::string> queue_lines(const top_state& state) {
+/// If not all fit, the queues in trouble come first.
+std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     constexpr std::ptrdiff_t workers_column = 5;
     std::vector<text_row> rows = queue_rows(state.queues);
     for (std::size_t at = 0; at < rows.size(); ++at) {
@@ -92,7 +124,16 @@ std::vector<std::string> queue_lines(const top_state& state) {
         rows[at].insert(rows[at].erase(rows[at].begin() + workers_column), rates.begin(),
                         rates.end());
     }
-    return align_rows(rows, "<>>>>>>><");
+    std::vector<std::size_t> order(state.queues.size());
+    std::iota(order.begin(), order.end(), 0);
+    if (rows.size() >= room.height)
+        std::ranges::sort(order, std::greater{}, [&](std::size_t at) {
+            return std::pair(trouble_of(state.queues[at]), order.size() - at);
+        });
+    std::vector<text_row> sorted{rows.front()};
+    for (const std::size_t at : order)
+        sorted.push_back(std::move(rows[at + 1]));
+    return fit_queue_rows(std::move(sorted), room.width);
 }
 
 std::vector<std::string> task_lines(const std::vector<queue_status>& queues) {
@@ -163,7 +204,7 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
                style::faint);
     if (!state.outage.empty())
         screen.add(state.outage + "; trying again", style::alert);
-    screen.add_table(queue_lines(state), screen.room());
+    screen.add_table(queue_lines(state, {size.width, screen.room()}), screen.room());
     for (const queue_status& each : state.queues) {
         if (each.problem)
             screen.add(each.problem->problem, style::alert);

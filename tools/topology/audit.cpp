@@ -1,5 +1,6 @@
 #include <topology/audit.hpp>
 
+#include <browse/unknown_outcome.hpp>
 #include <io/escalate.hpp>
 #include <task_format/delay.hpp>
 #include <task_format/queue_plan.hpp>
@@ -180,9 +181,13 @@ asio::awaitable<void> audit::prune(std::string queue) {
         fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
         co_return;
     }
-    for (const rung& each : unused) {
-        co_await client_.request(spec::queue::delete_{.queue = each.name});
-        say_.info(fmt::format("deleted '{}'", each.name));
+    try {
+        for (const rung& each : unused) {
+            co_await client_.request(spec::queue::delete_{.queue = each.name});
+            say_.info(fmt::format("deleted '{}'", each.name));
+        }
+    } catch (const error& fault) {
+        fail(advise_on_change(fault, context_, "run the command again to see what is left"));
     }
 }
 

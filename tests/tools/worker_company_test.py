@@ -1,0 +1,169 @@
+#!/usr/bin/env python3
+"""The operating commands beside live workers, in seeded runs that a ledger outside taskwire judges.
+
+Usage: worker_company_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+$TASKWIRE_TEST_SEED is the first seed, and $TASKWIRE_TEST_RUNS the number of seeds. Each run has its
+own queues, so several of these programs can share a broker.
+"""
+import collections
+import json
+import os
+import pathlib
+import random
+import time
+import unittest
+
+import worker_support
+from admin_support import AdminCase
+
+IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
+FIRST_SEED = int(os.environ.get("TASKWIRE_TEST_SEED") or (time.time() if IS_LONG else 1))
+RUN_COUNT = int(os.environ.get("TASKWIRE_TEST_RUNS") or (20 if IS_LONG else 2))
+RETRY = ("--retry", "100ms")
+WITHIN = ("--within", "10s")  # for a loaded machine
+
+# A task's name says how it ends. A batch that would fail does nothing, and its tasks then run alone.
+ATTEMPT = """attempt() {
+    sleep 0.03; echo "$1" >>ledger
+    case $1 in
+    *doomed*) return 65 ;;
+    *flaky*) [ -e "$1" ] || { : >"$1"; return 1; } ;;
+    esac
+}
+"""
+PLAIN = ATTEMPT + 'read -r task; attempt "$task"'
+BATCH = ATTEMPT + """set -- $(cat)
+case $#:$* in 1:*) attempt "$1" ;; *flaky* | *doomed*) exit 1 ;; *) for task; do attempt "$task"; done ;; esac"""
+HANDLER = ATTEMPT + 'while read -r ticket task; do attempt "$task"; echo "task-done $ticket $?"; done'
+STAGE = ATTEMPT + 'read -r task; attempt "$TASK_QUEUE-$task" && echo "$task"'
+
+
+class SeededCase(AdminCase):
+    def __init__(self, name, seed=FIRST_SEED):
+        super().__init__(name)
+        self.seed = seed
+        self.chance = random.Random(seed)
+        self.type = ("--queue-type", ("classic", "quorum")[seed % 2])
+
+    def __str__(self):
+        return f"{super().__str__()} with seed {self.seed}"
+
+    def setUp(self):
+        super().setUp()
+        self.ledger = pathlib.Path(self.folder.name, "ledger")
+        self.ledger.touch()
+
+    def own_queue(self, suffix):
+        name = self.queue + suffix
+        for part in ("", ".failed", ".retry.100", ".retry.1000"):
+            self.addCleanup(self.channel.queue_delete, name + part)
+        return name
+
+    def start_worker(self, *arguments):
+        return self.start(*RETRY, "--jitter", "0", *arguments, cwd=self.folder.name)
+
+    def operate(self, *arguments, expect=0):
+        out, err = self.taskwire(*arguments, expect=expect)
+        for line in err.splitlines():
+            if "warning" in line:
+                self.assertIn("waiting for a retry", line, arguments)
+        return out
+
+    def assert_attempts(self, tasks):
+        found = collections.Counter(self.ledger.read_text().split())
+        expected = collections.Counter({each: 1 + ("flaky" in each) for each in tasks})
+        self.assertEqual((found - expected, expected - found), ({}, {}), "surplus and missing attempts")
+
+
+class Company(SeededCase):
+    def hire(self):
+        kinds = [("-j", "2", self.queue, "--shell", PLAIN),
+                 ("-j", "2", "--queue", f"{self.queue},{self.other}", "--shell", PLAIN),
+                 ("--batch", "3", "--batch-wait", "50ms", self.queue, "--shell", BATCH),
+                 ("--stay-open", "--prefetch", "4", self.queue, "--shell", HANDLER)]
+        self.workers.append(self.start_worker("-v", *kinds[self.kinds.pop()]))
+
+    def replace_a_worker(self):
+        leaving = self.workers.pop(self.chance.randrange(len(self.workers)))
+        self.hear(leaving, "working on")
+        leaving.terminate()
+        self.left.append(leaving)
+        self.hire()
+
+    def feed(self):
+        endings = self.chance.choices(["good", "flaky", "doomed"], [20, 3, 1], k=20)
+        tasks = [f"{ending}-{number}" for number, ending in enumerate(endings, len(self.tasks))]
+        self.tasks += tasks
+        self.produce(*self.type, *tasks)
+
+    def check_status(self):
+        found = json.loads(self.operate("status", "--json", *WITHIN, self.queue))
+        self.assertEqual((found["other_consumers"], found["silent_workers"], found["paused"]), (0, 0, self.is_paused))
+
+    def peek(self):
+        lines = self.operate("peek", "--json", "-n", str(self.chance.randint(1, 10)), self.queue).splitlines()
+        self.assertLessEqual({json.loads(each)["body"] for each in lines}, set(self.tasks))
+
+    def toggle_pause(self):
+        self.is_paused = not self.is_paused
+        self.operate("pause" if self.is_paused else "resume", *WITHIN, self.queue)
+
+    def list_failed(self):
+        lines = self.operate("failed", self.queue, "ls", "--json", "--body").splitlines()
+        return sorted(json.loads(each)["body"] for each in lines)
+
+    def move(self):
+        self.operate("move", *self.route)
+        self.route.reverse()
+
+    def test_each_attempt_runs_once_and_no_command_sees_a_problem(self):
+        self.route = [self.own_queue(""), self.own_queue("-aside")]
+        self.other = self.own_queue("-other")
+        for each in (self.route[1], self.other):
+            self.channel.queue_declare(each, durable=True)
+        self.tasks, self.workers, self.left, self.is_paused = [], [], [], False
+        self.kinds = self.chance.sample(range(4), 4)
+        steps = 2 * [self.feed, self.replace_a_worker, self.check_status, self.peek, self.toggle_pause, self.move]
+        steps += [self.peek, self.list_failed]
+        self.chance.shuffle(steps)
+        for step in (self.feed, self.hire, self.hire, *steps):
+            step()
+            time.sleep(self.chance.uniform(0, 0.03))
+        doomed = sorted(each for each in self.tasks if "doomed" in each)
+        self.operate("wait", *WITHIN, *RETRY, self.queue, expect=int(bool(doomed)))
+        self.assert_attempts(self.tasks)
+        self.assertEqual(self.list_failed(), doomed)
+        for each in self.workers:
+            self.hear(each, "working on")
+            each.terminate()
+        for each in self.left + self.workers:
+            err = each.communicate(timeout=worker_support.PATIENCE_S)[1]
+            self.assertIn(each.returncode, (0, 75), err)  # 75: it has handed tasks back
+
+
+class Pipeline(SeededCase):
+    """With so few tasks, the queues look empty most of the time."""
+
+    def test_wait_returns_only_after_the_last_stage(self):
+        stages = [self.own_queue(suffix) for suffix in ("", "-2", "-3")]
+        tasks = ["flaky-now", self.chance.choice(["good-later", "flaky-later"])]
+        for each in stages:
+            self.channel.queue_declare(each, durable=True, arguments={"x-queue-type": self.type[1]})
+        idle = self.own_queue("-idle")
+        self.channel.queue_declare(idle, durable=True)
+        for stage, then in zip(stages, (["--then", stages[1]], ["--then", stages[2]], [])):
+            self.start_worker("--queue", self.chance.choice([stage, f"{stage},{idle}"]), *then, "--shell", STAGE)
+        self.produce(tasks[0])
+        self.produce("--delay", f"{self.chance.randrange(500, 2500)}ms", tasks[1])
+        self.operate("wait", *WITHIN, *self.chance.sample(stages, 3))
+        print(f"wait returned {time.time() - self.ledger.stat().st_mtime:.2f} s after the end", flush=True)
+        self.assert_attempts([f"{stage}-{task}" for stage in stages for task in tasks])
+
+
+def load_tests(loader, _tests, _pattern):
+    return unittest.TestSuite(case(name, seed) for case in (Company, Pipeline) for name in loader.getTestCaseNames(case)
+                              for seed in range(FIRST_SEED, FIRST_SEED + RUN_COUNT))
+
+
+if __name__ == "__main__":
+    worker_support.main()

@@ -1,0 +1,199 @@
+#include <admin/commands.hpp>
+
+#include <admin/session.hpp>
+#include <cli/takes.hpp>
+#include <status/completion.hpp>
+#include <status/status_text.hpp>
+
+#include <asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+constexpr std::chrono::milliseconds sample_pause{250};
+
+struct wait_options {
+    shared_options shared;
+    status::reader_options reader;
+    std::optional<std::chrono::milliseconds> timeout;
+};
+
+command_table table_of(wait_options& out) {
+    command_help help{
+        .summary = "wait until queues have no work left",
+        .usage = {"[OPTIONS] QUEUE..."},
+        .examples = {{"taskwire wait mails", "until all tasks have finished"},
+                     {"taskwire wait resize upload && publish", "all stages of a pipeline"},
+                     {"taskwire wait --timeout 1h mails", "give up after an hour"}},
+        .description = {"This returns when no task of the queues is ready, running, delayed or "
+                        "waiting for a retry. A task that moves from one of them to another is not "
+                        "missed. Start it after your producers have finished.",
+                        "If a consumer does not answer the roll call, or the broker becomes "
+                        "unreachable, it cannot know. It then says so, and keeps waiting."},
+        .common_options = {"--timeout", "--retry", "--url"},
+        .statuses =
+            with_usual_statuses({{"0", "The work is done."},
+                                 {"1", "The work is done, but a failed queue is not empty."},
+                                 {"75", "--timeout has passed."}})};
+    command_table table = make_table(
+        "wait", std::move(help),
+        with_reader_options(
+            {{"--timeout", takes::time(out.timeout, parse_positive_duration), "Give up after TIME",
+              "Only the command line sets this option, because the worker has one of the same "
+              "name."}},
+            out.reader),
+        out.shared);
+    table.homonym = "--timeout";
+    return table;
+}
+
+/// "7 ready, 2 running, 0 waiting, 1 failed; mails is paused"
+std::string describe_progress(const std::vector<status::queue_status>& queues) {
+    const auto total = [&queues](auto count_in) {
+        status::count sum = 0;
+        for (const status::queue_status& each : queues) {
+            const status::count part = std::invoke(count_in, each);
+            sum = sum && part ? status::count(*sum + *part) : std::nullopt;
+        }
+        return status::spell_count(sum);
+    };
+    std::string result = fmt::format(
+        "{} ready, {} running, {} waiting, {} failed", total(&status::queue_status::ready),
+        total([](const auto& each) { return each.total(&worker_report::running); }),
+        total(&status::queue_status::waiting), total(&status::queue_status::failed));
+    for (const status::queue_status& each : queues)
+        if (each.is_paused == true)
+            result += fmt::format("; {} is paused", each.queue);
+        else if (each.ready > 0U && each.total(&worker_report::slots) == 0U)
+            result += fmt::format("; {} has no worker", each.queue);
+    return result;
+}
+
+/// *Lifetimes*: what it gets by reference is borrowed.
+class waiter {
+  public:
+    waiter(session& run, const wait_options& options, std::vector<std::string> names)
+        : session_(run),
+          options_(options),
+          names_(std::move(names)),
+          reader_(run.executor(), run.broker(), options.reader),
+          next_sample_(run.executor()),
+          deadline_(run.executor()) {}
+
+    asio::awaitable<int> wait() {
+        start_deadline();
+        while (!is_stopped_) {
+            co_await sample();
+            if (std::ranges::any_of(queues_, &status::queue_status::is_mistaken))
+                co_return session_.report_problems(queues_);
+            if (completion_.is_done())
+                co_return report_end();
+            if (!is_stopped_)
+                co_await next_sample_.wait_for(sample_pause);
+        }
+        const advice late{"--timeout has passed, so the outcome is unknown",
+                          queues_.empty() ? "" : "last seen: " + describe_progress(queues_),
+                          exit_code::temporary};
+        co_return session_.fail(late);
+    }
+
+    void stop() {
+        is_stopped_ = true;
+        deadline_.cancel();
+        next_sample_.now();
+        reader_.close();
+        session_.log().line().erase();
+    }
+
+  private:
+    void start_deadline() {
+        if (!options_.timeout)
+            return;
+        deadline_.expires_after(*options_.timeout);
+        deadline_.async_wait([this](std::error_code cancelled) {
+            if (!cancelled)
+                stop();
+        });
+    }
+
+    /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
+    asio::awaitable<void> sample() {
+        try {
+            auto found = co_await reader_.read(names_, completion_.next_rigor());
+            if (is_stopped_)
+                co_return;
+            queues_ = std::move(found);
+            completion_.add(queues_);
+            show();
+        } catch (const error& fault) {
+            if (is_stopped_)
+                co_return;
+            if (queues_.empty())
+                throw;
+            completion_.reset();
+            session_.log().warning_once(advise(fault, session_.context({})).problem +
+                                        "; still waiting");
+        }
+    }
+
+    void show() {
+        reporter& log = session_.log();
+        for (const status::queue_status& each : queues_)
+            if (const std::string why = status::why_uncertain(each);
+                !why.empty() && !each.is_mistaken())
+                log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
+                                             each.queue, why));
+        std::string line = describe_progress(queues_);
+        cut_to_width(line, examine_terminal(STDERR_FILENO, options_.shared.color).width - 1);
+        log.line().update(line, redrawn_line::clock::now());
+    }
+
+    int report_end() {
+        exit_code result = exit_code::ok;
+        for (const status::queue_status& each : queues_) {
+            if (each.failed == 0U)
+                continue;
+            session_.log().error(
+                fmt::format("'{}' holds {}", reader_.failed_queue_for(each.queue),
+                            status::count_of(each.failed.value_or(0), "failed task")),
+                "see: taskwire failed " + shell_operands({each.queue}));
+            result = exit_code::failed_tasks;
+        }
+        return to_int(result);
+    }
+
+    session& session_;
+    const wait_options& options_;
+    std::vector<std::string> names_;
+    status::status_reader reader_;
+    std::vector<status::queue_status> queues_; // the last sample
+    status::completion completion_;
+    wake_up next_sample_;
+    asio::steady_timer deadline_;
+    bool is_stopped_ = false;
+};
+
+} // namespace
+
+int run_wait(const invocation& call) {
+    wait_options options;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 1, true);
+    if (!queues)
+        return to_int(exit_code::ok);
+    session run(call, options.shared);
+    waiter watch(run, options, *queues);
+    return run.run(watch.wait(), [&] { watch.stop(); });
+}
+
+command_table wait_table() {
+    static wait_options options;
+    return table_of(options);
+}
+
+} // namespace taskwire::tools::admin

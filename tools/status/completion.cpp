@@ -1,0 +1,57 @@
+#include <status/completion.hpp>
+
+#include <status/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+bool has_no_work(const queue_status& of) {
+    return of.ready == 0U && of.waiting == 0U && of.failed &&
+           of.total(&worker_report::running) == 0U && of.total(&worker_report::prefetched) == 0U;
+}
+
+std::string fingerprint_of(const std::vector<queue_status>& sample) {
+    std::string result;
+    for (const queue_status& queue : sample) {
+        result += fmt::format("\n{} {}", queue.failed.value_or(0), queue.retry_queues.size());
+        for (const worker_report& each : queue.workers)
+            result += fmt::format(" {} {}", each.id, each.done + each.retried + each.failed);
+    }
+    return result;
+}
+
+} // namespace
+
+std::string why_uncertain(const queue_status& of) {
+    if (of.problem)
+        return of.problem->problem;
+    if (!of.waiting || !of.failed || !of.silent_workers)
+        return fmt::format("{}", fmt::join(of.notes, "; "));
+    if (*of.silent_workers > 0)
+        return count_of(*of.silent_workers, "worker") + " did not answer the roll call in time";
+    if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
+        return count_of(others, "consumer") + " did not answer the roll call, and may hold tasks";
+    return {};
+}
+
+void completion::add(const std::vector<queue_status>& sample) {
+    const std::string before = std::exchange(fingerprint_, fingerprint_of(sample));
+    if (!std::ranges::all_of(sample, has_no_work))
+        streak_ = 0;
+    else
+        streak_ = fingerprint_ == before ? streak_ + 1 : 1;
+}
+
+rigor completion::next_rigor() const {
+    if (streak_ == 0)
+        return rigor::light;
+    return streak_ + 1 < streak_min ? rigor::proven : rigor::exhaustive;
+}
+
+} // namespace taskwire::tools::status

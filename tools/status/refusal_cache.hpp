@@ -1,0 +1,38 @@
+#pragma once
+
+#include <taskwire/failure.hpp>
+
+#include <chrono>
+#include <map>
+#include <string>
+
+namespace taskwire::tools::status {
+
+/// The queues and exchanges that the broker has reported as missing or forbidden. It logs each such
+/// answer as an error, so a question is repeated only after a sign of change, or after a long time.
+class refusal_cache {
+  public:
+    using time_point = std::chrono::steady_clock::time_point;
+    static constexpr std::chrono::seconds age_max = std::chrono::minutes{5};
+
+    void add(const std::string& name, const error& refusal, time_point now);
+    /// Null if the broker should be asked.
+    const error* find(const std::string& name, time_point now) const;
+    /// Notes a sign that the answer has changed. Each false sign doubles the time until the next
+    /// one takes effect. Returns false if there is no such entry.
+    bool suspect(const std::string& name);
+    void erase(const std::string& name) { entries_.erase(name); }
+    void clear() { entries_.clear(); }
+
+  private:
+    struct entry {
+        error refusal;
+        time_point at;
+        std::chrono::seconds backoff;
+        bool is_suspected = false;
+    };
+
+    std::map<std::string, entry> entries_;
+};
+
+} // namespace taskwire::tools::status
