@@ -124,18 +124,26 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client on, std::string 
     co_return result;
 }
 
+/// A declaration needs the same permission as a deletion, and fails before anything is lost.
+asio::awaitable<void> require_deletable(carrier& by, std::string queue) {
+    const planned_queue existing(queue, table{});
+    try {
+        co_await declare(by, existing);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::internal_error || !refusal_may_overflow(queue, by.broker()))
+            throw;
+    }
+}
+
 asio::awaitable<void> delete_one(carrier& by, std::string queue) {
     const spec::queue::delete_ order{.queue = queue};
     co_await by.request(order);
 }
 
 asio::awaitable<void> delete_parts(session& run, carrier& by, const status::queue_status& of) {
-    // A declaration needs the same permission as a deletion, and fails before anything is lost.
     const std::vector<text_row> parts = parts_of(of);
-    for (const text_row& each : parts) {
-        const planned_queue existing(each.front(), table{});
-        co_await declare(by, existing);
-    }
+    for (const text_row& each : parts)
+        co_await require_deletable(by, each.front());
     const client on = co_await browse::open_client(run.executor(), run.broker());
     const std::set<std::string> leases =
         co_await find_lease_queues(on, of.queue, of.ready.value_or(0));

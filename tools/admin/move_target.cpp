@@ -140,11 +140,9 @@ asio::awaitable<bool> move_target::may_discard() {
             failed_queue_of(queue_));
         const std::string difference = co_await declare(by_, plan);
         co_return !difference.empty();
-    } catch (const error& fault) {
-        if (!is_channel_error(fault))
-            throw;
+    } catch (const error&) { // for example a missing permission
+        co_return true;
     }
-    co_return true;
 }
 
 } // namespace taskwire::tools::admin

@@ -189,10 +189,11 @@ std::size_t driver::consumer_count(std::size_t queue) const {
 }
 
 std::size_t driver::lingering_consumer_count(std::size_t queue) const {
+    const bool may_be_quorum = scheduler_.is_quorum(queue) || !queues_[queue].traits.is_complete;
     std::set<std::size_t> cancelled;
     std::size_t fetched_count = 0;
     for (const auto& [number, each] : scheduler_.held_tasks()) {
-        if (!each.claim || each.queue() != queue || !scheduler_.is_quorum(queue))
+        if (!each.claim || each.queue() != queue || !may_be_quorum)
             continue;
         const std::optional<std::size_t> from = each.claim->from.consumer;
         if (!from)
