@@ -67,19 +67,16 @@ void apply(const endpoint_options& from, connect_options& to) {
 connect_options connect_options::from_uri(std::string_view uris) {
     connect_options result;
     result.endpoints.clear();
-    while (true) {
-        const auto comma = std::min(uris.find(','), uris.size());
-        const auto parsed = parse_one(uris.substr(0, comma));
+    for (const std::string_view each : split_uris(uris)) {
+        const auto parsed = parse_one(each);
         const auto one = apply_defaults(parsed);
         if (result.endpoints.empty())
             apply(one, result);
         else
             check_agreement(parsed, result);
         result.endpoints.push_back({one.host, one.port, one.tls});
-        if (comma == uris.size())
-            return result;
-        uris.remove_prefix(comma + 1);
     }
+    return result;
 }
 
 } // namespace taskwire

@@ -53,6 +53,19 @@ bool is_half_a_password(std::string_view authority) {
     return at == npos ? port != "5671" && port != "5672" : colon < at;
 }
 
+/// The comma that ends the first URI of a list, or npos.
+std::size_t find_uri_end(std::string_view list) {
+    const std::size_t comma = list.find(',');
+    const std::size_t scheme_end = list.find("://");
+    if (scheme_end >= comma)
+        return comma;
+    const std::size_t authority = scheme_end + 3;
+    const std::size_t at = list.find('@', authority);
+    const bool has_user_info =
+        at < list.find("://", authority) && comma < list.find_first_of("/?", authority);
+    return has_user_info ? list.find(',', at) : comma;
+}
+
 /// The parser. Each part returns what is wrong, or "" if nothing is. The texts name the part but
 /// never quote it: what looks like a port may be half of a password with an unescaped '/'.
 class parser {
@@ -85,7 +98,7 @@ std::string parser::parse(std::string_view text) {
     const std::string_view scheme = text.substr(0, scheme_end == npos ? 0 : scheme_end);
     out_.tls = equal_ignoring_case(scheme, "amqps");
     if (!out_.tls && !equal_ignoring_case(scheme, "amqp"))
-        return "it must start with amqp:// or amqps:// (and a ',' in a password is written %2c)";
+        return "it must start with amqp:// or amqps://";
     const std::string_view rest = text.substr(scheme_end + 3);
     if (rest.find('#') != npos)
         return "a '#' must be written %23";
@@ -275,6 +288,17 @@ uri_error parse_uri(std::string_view text, uri& out) {
         return {};
     }
     return {"bad URL: " + problem};
+}
+
+std::vector<std::string_view> split_uris(std::string_view list) {
+    std::vector<std::string_view> uris;
+    while (true) {
+        const std::size_t end = find_uri_end(list);
+        uris.push_back(list.substr(0, end));
+        if (end == npos)
+            return uris;
+        list.remove_prefix(end + 1);
+    }
 }
 
 endpoint_options apply_defaults(const uri& parsed) {

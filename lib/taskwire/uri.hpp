@@ -54,6 +54,10 @@ struct uri_error {
 /// *Errors*: returned; nothing is thrown but bad_alloc.
 uri_error parse_uri(std::string_view text, uri& out);
 
+/// Splits a list of URIs at its commas, except those in a user name or password. The result has at
+/// least one element, and refers to `list`.
+std::vector<std::string_view> split_uris(std::string_view list);
+
 /// An AMQP URI with every absent part replaced by its default.
 struct endpoint_options {
     bool tls = false;

@@ -223,9 +223,19 @@ TEST_CASE("the error names the part and quotes nothing") {
         refusal("amqp://me:12/secret@h") ==
         "bad URL: a '/' or '?' in the user name or password must be written %2f or %3f, and an '@' "
         "after the host %40");
-    CHECK(refusal("secret@h") ==
-          "bad URL: it must start with amqp:// or amqps:// (and a ',' in a password is written "
-          "%2c)");
+    CHECK(refusal("secret@h") == "bad URL: it must start with amqp:// or amqps://");
+}
+
+TEST_CASE("a comma separates URIs, unless it is in a user name or password") {
+    using list = std::vector<std::string_view>;
+    CHECK(split_uris("amqp://a,b:c,d@h") == list{"amqp://a,b:c,d@h"});
+    CHECK(split_uris("amqp://u:1,2@h,amqps://u:1,2@i/v") ==
+          list{"amqp://u:1,2@h", "amqps://u:1,2@i/v"});
+    CHECK(split_uris("amqp://h:1,amqp://u:p@i") == list{"amqp://h:1", "amqp://u:p@i"});
+    // These are invalid, and no password may end up in a part that is shown.
+    CHECK(split_uris("amqp://h/v,u:p@i") == list{"amqp://h/v", "u:p@i"});
+    CHECK(split_uris("amqp://u:a,b/c@h") == list{"amqp://u:a,b/c@h"});
+    CHECK(split_uris("amqp://u:p@h,i,") == list{"amqp://u:p@h", "i", ""});
 }
 
 TEST_CASE("redacted") {

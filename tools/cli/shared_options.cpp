@@ -70,14 +70,10 @@ sourced_url find_url(const shared_options& options, const std::string& url_optio
 }
 
 void check_urls(std::string_view urls, const std::string& source) {
-    while (true) {
-        const std::size_t comma = std::min(urls.find(','), urls.size());
+    for (const std::string_view each : split_uris(urls)) {
         uri parsed;
-        if (const uri_error fault = parse_uri(urls.substr(0, comma), parsed))
+        if (const uri_error fault = parse_uri(each, parsed))
             throw usage_error(fmt::format("{}: {}", source, fault.message));
-        if (comma == urls.size())
-            return;
-        urls.remove_prefix(comma + 1);
     }
 }
 
@@ -280,7 +276,7 @@ connect_options resolve(const shared_options& options, const std::string& connec
     }
     // The result does not tell the library's default from a URL's value, so look at the URL again.
     uri first;
-    parse_uri(std::string_view{urls}.substr(0, urls.find(',')), first);
+    parse_uri(split_uris(urls).front(), first);
     if (options.heartbeat)
         result.protocol.heartbeat = *options.heartbeat;
     else if (!first.query.heartbeat_s)
