@@ -133,6 +133,32 @@ TEST_SUITE("rpc") {
         with.request(spec::queue::delete_{.queue = name});
         CHECK(take(with.near.queue_name(first->queue, use_future)) == first->queue);
     }
+
+    TEST_CASE("the first name of a server-named queue stays valid in requests") {
+        restored with{shared_broker()};
+        const auto request = [&](const auto& method) {
+            return take(with.near.request(method, use_future));
+        };
+        const std::string first{request(spec::queue::declare{.exclusive = true})->queue};
+        request(spec::queue::bind{first, "amq.direct", first, {}});
+        with.lose();
+        with.seen.recovered();
+        const auto present = take(with.near.queue_name(first, use_future));
+        const auto sender = take(with.near.open_publisher({}, use_future));
+        const auto is_routed = [&] {
+            const spec::basic::publish to{
+                .exchange = "amq.direct", .routing_key = present, .mandatory = true};
+            return take(sender.publish(to, {}, "news", use_future)).confirmed();
+        };
+        CHECK(is_routed());
+        CHECK(request(spec::queue::purge{.queue = first})->message_count == 1);
+        request(spec::queue::unbind{first, "amq.direct", first, {}});
+        CHECK_FALSE(is_routed());
+        request(spec::queue::bind{first, "amq.direct", first, {}});
+        CHECK(is_routed());
+        CHECK(request(spec::queue::delete_{.queue = first})->message_count == 1);
+        CHECK_FALSE(is_routed());
+    }
 }
 
 TEST_SUITE("fault") {

@@ -272,6 +272,19 @@ TEST_CASE("a server-named queue gets a new name, its bindings and keys follow") 
     CHECK(d.record.size() == 1);
 }
 
+TEST_CASE("a request gets the present name of a server-named queue, and fails during its replay") {
+    diary d;
+    d.note_named_by_server({}, "amq.gen-1");
+    const auto request = encode_method(q::delete_{"amq.gen-1"});
+    d.record.begin_replay();
+    REQUIRE(d.record.next_step());
+    CHECK(d.record.with_present_name(request).fault == errc::connection_lost);
+    CHECK_FALSE(d.record.with_present_name(encode_method(q::delete_{"other"})).fault);
+    d.replay();
+    CHECK(d.record.with_present_name(request).arguments ==
+          encode_method(q::delete_{"new-1"}).arguments);
+}
+
 TEST_CASE("a server-named queue that is declared again by its name keeps its nature") {
     diary d;
     d.note_named_by_server({}, "amq.gen-1");

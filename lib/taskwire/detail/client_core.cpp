@@ -286,6 +286,7 @@ void client_core::leave(const std::shared_ptr<channel_core>& used) {
 
 void client_core::request(proto::encoded_method method, operation_id operation,
                           reply_callback done) {
+    method = topology_.with_present_name(std::move(method));
     if (method.id == spec::basic::get::id)
         return get(std::move(method), operation, std::move(done));
     auto ask = [self = shared_from_this(), method = std::move(method), operation,

@@ -219,6 +219,7 @@ void client_core::open_consumer(consumer_request what, operation_id operation,
     if (has_ended())
         return done({errc::connection_closed, reason_}, nullptr);
     const auto id = next_member_++;
+    what.queue = topology_.present_name(what.queue);
     auto core = std::make_shared<consumer_core>(*queue_, std::move(what));
     core->keep({.on_begun = [this](const std::string& name) { topology_.consumer_began(name); },
                 .on_unbound = [this, id] { on_consumer_unbound(id); },

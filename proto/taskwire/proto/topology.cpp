@@ -308,4 +308,37 @@ std::string topology::present_name(std::string_view first) const {
     return found == renamed_.end() ? std::string{first} : entries_.at(found->second).name;
 }
 
+/// Does nothing if the request is of another method.
+template <class Method>
+void topology::update_queue_name(encoded_method& request) const {
+    if (request.id != Method::id || request.fault)
+        return;
+    auto method = decoded<Method>(request.arguments);
+    const std::string name = present_name(method.queue);
+    const auto found = nodes_.find(key_of(kind::queue, name));
+    if (found == nodes_.end() || !found->second.server_named)
+        return;
+    if (step_due_ && !retried_ && found->second.declared < replay_end_) {
+        request.fault = errc::connection_lost;
+        request.fault_text = "the server-named queue is still being restored";
+        return;
+    }
+    if constexpr (requires { method.routing_key; }) {
+        if (method.routing_key == method.queue)
+            method.routing_key = name; // as in the bindings that were restored
+    }
+    method.queue = name;
+    request = encode_method(method);
+}
+
+encoded_method topology::with_present_name(encoded_method request) const {
+    update_queue_name<q::declare>(request);
+    update_queue_name<q::bind>(request);
+    update_queue_name<q::unbind>(request);
+    update_queue_name<q::purge>(request);
+    update_queue_name<q::delete_>(request);
+    update_queue_name<spec::basic::get>(request);
+    return request;
+}
+
 } // namespace taskwire::proto

@@ -99,6 +99,9 @@ class topology {
     /// The name of the server-named queue that was called `first` at first; any other name as it
     /// is.
     std::string present_name(std::string_view first) const;
+    /// The same request, with the present name of its queue in place of the first name. While a
+    /// replay restores that server-named queue, its name is in doubt: the result has a fault.
+    encoded_method with_present_name(encoded_method request) const;
     /// Is that queue recorded, and with no x-queue-type or another one than "stream"?
     bool is_declared_as_non_stream(std::string_view queue) const;
 
@@ -150,6 +153,8 @@ class topology {
     void detach(const std::string& node_key, place which);
     void forget_if_empty(const std::string& node_key);
     void rename(const std::string& old_name, const std::string& new_name);
+    template <class Method>
+    void update_queue_name(encoded_method& request) const;
     std::string_view name_or_last(std::string_view name, channel_id where) const;
 
     // topology_replay.cpp
