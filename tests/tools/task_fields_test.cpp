@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -34,6 +35,26 @@ TEST_CASE("a field is its text, or its JSON as it is written") {
     CHECK(field_text(body, "{.x.y}") == "dot");
     CHECK(field_text(body, "{.d}") == "2");
     CHECK(field_text(body, "{.headers.n}") == "1e99");
+}
+
+TEST_CASE("a nested field or an element has a placeholder, and the variable that is recommended") {
+    const std::string body =
+        R"({"tags":[ "r\u00e9d" , 1.50,[true,[]],{"id":7}],"u":{"first name":"Ann"},"n[0]":"own"})";
+    const std::pair<std::string, std::string> cases[] = {
+        {"tags[0]", "réd"},  {"tags[1]", "1.50"},     {"tags[2][1]", "[]"},
+        {"tags[3].id", "7"}, {"u.first name", "Ann"}, {"n[0]", "own"}};
+    for (const auto& each : cases) {
+        CHECK(field_text(body, "{." + each.first + "}") == each.second);
+        const std::string variable = field_variable(each.first);
+        for (const std::string& use : {"$" + variable, "${" + variable + ":-}"})
+            CHECK(field_text(body, use).find(variable + "=" + each.second + " ") !=
+                  std::string::npos);
+    }
+    CHECK(field_text(body, "{.tags[4]}") == "field 'tags[4]' is missing or null");
+    CHECK(field_text(body, "{.tags[2][1][0]}").ends_with("is missing or null"));
+    CHECK(field_text(R"({"a":{"b":1},"a_b":2})", "$TASK_FIELD_A_B").ends_with("_A_B=2 "));
+    CHECK(field_text(R"({"a":{"b_c":1,"b":{"c":2}}})", "$TASK_FIELD_A_B_C")
+              .starts_with("fields 'a.b_c' and 'a.b.c' have the same"));
 }
 
 TEST_CASE("a field that cannot be passed is named") {

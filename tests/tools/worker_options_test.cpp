@@ -150,6 +150,13 @@ TEST_SUITE("worker options") {
         CHECK(parse({"q", "cmd", "{}"}).shared.warnings.empty());
     }
 
+    TEST_CASE("the body in the line of sh -c gets a warning, but not as its argument") {
+        CHECK(parse({"q", "sh", "-c", "echo {}"}).shared.warnings.at(0).find("inject code") !=
+              std::string::npos);
+        CHECK(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"}).shared.warnings.size() == 1);
+        CHECK(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"}).shared.warnings.empty());
+    }
+
     TEST_CASE("the placeholder of the body") {
         CHECK(parse({"q", "cmd"}).body_placeholder == "{}");
         CHECK(parse({"-I", "%", "q", "cmd"}).body_placeholder == "%");

@@ -61,6 +61,15 @@ class object_splitter {
         return std::move(fault_);
     }
 
+    std::optional<line_fault> split_array() {
+        is_array_ = true;
+        mark_ = 1;
+        start_element();
+        std::optional<line_fault> fault = split();
+        out_.members.pop_back(); // no element follows the last one
+        return fault;
+    }
+
     bool null() { return end_value(nullptr); }
     bool boolean(bool value) { return end_value(value); }
     /// It is negative, and pika 1.2 reads 64 bits without a sign.
@@ -84,7 +93,8 @@ class object_splitter {
 
     bool start_object(std::size_t /*size*/) { return enter(true); }
     bool start_array(std::size_t /*size*/) {
-        return depth_ > 0 ? enter(false) : refuse("a task must be an object, not an array");
+        return depth_ > 0 || is_array_ ? enter(false)
+                                       : refuse("a task must be an object, not an array");
     }
     bool end_object() { return leave(); }
     bool end_array() { return leave(); }
@@ -192,12 +202,20 @@ class object_splitter {
     void end_member(std::size_t end) {
         out_.members.back().source = line_.substr(mark_, end - mark_);
         mark_ = end;
+        if (is_array_)
+            start_element();
+    }
+
+    void start_element() {
+        mark_ = line_.find_first_not_of(", \t\r\n", mark_);
+        out_.members.push_back({.name = out_.keep(std::to_string(out_.members.size()))});
     }
 
     std::string_view line_;
     const char* read_;
     std::optional<std::size_t> frame_max_;
     json_object& out_;
+    bool is_array_ = false;
     std::size_t depth_ = 0;
     std::size_t mark_ = 0; // where the last member's value begins; after it, where it ends
     std::vector<level> headers_;
@@ -213,6 +231,11 @@ std::optional<line_fault> split_object(std::string_view line, std::size_t frame_
 
 std::optional<line_fault> split_fields(std::string_view text, json_object& out) {
     return object_splitter(text, std::nullopt, out).split();
+}
+
+std::optional<line_fault> split_container(std::string_view text, json_object& out) {
+    object_splitter splitter(text, std::nullopt, out);
+    return text.starts_with('[') ? splitter.split_array() : splitter.split();
 }
 
 std::size_t column_of(std::string_view line, std::size_t at) {

@@ -65,6 +65,9 @@ std::optional<line_fault> split_object(std::string_view line, std::size_t frame_
 /// The same for an object that is not a task: any number of members, and none is special.
 std::optional<line_fault> split_fields(std::string_view text, json_object& out);
 
+/// The same for an object or an array. The name of an element is its index.
+std::optional<line_fault> split_container(std::string_view text, json_object& out);
+
 /// The column of that byte, in characters and from 1.
 std::size_t column_of(std::string_view line, std::size_t at);
 

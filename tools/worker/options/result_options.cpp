@@ -48,6 +48,16 @@ void check_fields(const worker_options& options) {
     }
 }
 
+/// It is only a warning, because the bodies may be trusted, or meant as code.
+void warn_of_body_in_shell_line(worker_options& options) {
+    const std::string& placeholder = options.body_placeholder;
+    if (!placeholder.empty() &&
+        shell_line_in(options.command).find(placeholder) != std::string::npos)
+        options.shared.warnings.push_back(fmt::format(
+            R"('{0}' is part of a shell line, so a task can inject code there; write sh -c 'LINE' sh {0} and use "$1")",
+            placeholder));
+}
+
 /// It is only a warning, because such arguments may be meant literally.
 void warn_of_unread_fields(worker_options& options) {
     const auto names_field = [](const std::string& argument) {
@@ -78,7 +88,8 @@ option_group result_options(worker_options& out) {
         "Fields and results",
         {{"--fields", takes::nothing(out.reads_fields),
           "Read the body as a JSON object, for {.name} in ARGs",
-          "{.a.b} is a nested field. Each field is also in $TASK_FIELD_NAME. A task that lacks a "
+          "{.a.b} is a nested field, and {.a[0]} an element of an array. Each field is also in "
+          "$TASK_FIELD_NAME. A task that lacks a "
           "field fails without a retry."},
          {"--reply", takes::nothing(out.replies), "Send a task's stdout to its reply_to queue",
           "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
@@ -98,6 +109,7 @@ option_group result_options(worker_options& out) {
 }
 
 void check_result_options(const command_line& line, worker_options& options) {
+    warn_of_body_in_shell_line(options);
     if (!options.reads_fields && options.runner() != runner_kind::stay_open)
         warn_of_unread_fields(options);
     const bool chains = !options.next_queue.empty();

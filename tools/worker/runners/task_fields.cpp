@@ -31,17 +31,25 @@ const json_member* find_last(const json_object& object, std::string_view name) {
     return found == object.members.rend() || found->source == "null" ? nullptr : &*found;
 }
 
-/// A name can contain dots itself, as the columns of a spreadsheet do.
-// NOLINTNEXTLINE(misc-no-recursion): once for each dot in the command line
+/// `[0].a` and `.0.a` both give `0.a`.
+std::string without_first_separator(std::string_view path) {
+    std::string rest(path.substr(1));
+    if (const std::size_t end = rest.find(']'); path.starts_with('[') && end != std::string::npos)
+        rest.erase(end, 1);
+    return rest;
+}
+
+/// A name can contain dots and brackets itself, as the columns of a spreadsheet do.
+// NOLINTNEXTLINE(misc-no-recursion): once for each step of a path in the command line
 std::optional<std::string> find_path(const json_object& object, std::string_view path) {
     if (const json_member* const whole = find_last(object, path))
         return std::string(text_of(*whole));
-    for (std::size_t dot = path.find('.'); dot != std::string_view::npos;
-         dot = path.find('.', dot + 1)) {
-        const json_member* const outer = find_last(object, path.substr(0, dot));
+    for (std::size_t end = path.find_first_of(".["); end != std::string_view::npos;
+         end = path.find_first_of(".[", end + 1)) {
+        const json_member* const outer = find_last(object, path.substr(0, end));
         json_object inner;
-        if (outer != nullptr && outer->is_object() && !split_fields(outer->source, inner))
-            if (auto found = find_path(inner, path.substr(dot + 1)))
+        if (outer != nullptr && !split_container(outer->source, inner))
+            if (auto found = find_path(inner, without_first_separator(path.substr(end))))
                 return found;
     }
     return std::nullopt;
@@ -66,33 +74,72 @@ std::string check_value(std::string_view name, std::string_view text) {
                                             name.substr(0, shown_field_name_size), problem);
 }
 
+/// Each name in `text` that starts with the prefix of fields, as a view into `text`.
+std::vector<std::string_view> find_variables(std::string_view text) {
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+    std::vector<std::string_view> result;
+    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
+         at = text.find(field_prefix, at + 1))
+        result.push_back(text.substr(at, text.find_first_not_of(letters, at) - at));
+    return result;
+}
+
 struct field_value {
-    const json_member* member = nullptr;
+    std::string path;
+    std::string text;
+    bool is_null = false;
     std::string fault = {}; // why there is no variable
 };
+using field_values = std::map<std::string, field_value, std::less<>>; // by variable
 
-std::map<std::string, field_value, std::less<>> map_to_variables(const json_object& object) {
-    std::map<std::string, field_value, std::less<>> result;
-    for (const json_member& each : object.members) {
-        const std::string variable = field_variable(each.name);
-        field_value& value = result[variable];
-        if (value.member != nullptr && value.member->name != each.name) {
-            value.fault = fmt::format("fields '{}' and '{}' have the same variable; use {{.name}}",
-                                      value.member->name.substr(0, shown_field_name_size),
-                                      each.name.substr(0, shown_field_name_size));
-        } else if (value.fault.empty()) {
-            value = {&each, check_value(each.name, text_of(each))};
-        }
+void add_field(const std::string& variable, const std::string& path, const json_member& member,
+               field_values& out) {
+    const auto [found, is_new] = out.try_emplace(variable);
+    field_value& value = found->second;
+    if (!is_new && value.path != path) {
+        value.fault = fmt::format("fields '{}' and '{}' have the same variable; use {{.name}}",
+                                  value.path.substr(0, shown_field_name_size),
+                                  path.substr(0, shown_field_name_size));
+    } else if (value.fault.empty()) {
+        value = {path, std::string(text_of(member).substr(0, field_size_max)),
+                 member.source == "null", check_value(path, text_of(member))};
     }
-    std::erase_if(result, [](const auto& each) {
-        return each.second.fault.empty() && each.second.member->source == "null";
-    });
+}
+
+/// Adds the fields, at any depth, that have this variable. `parent` is the path that leads to
+/// `object`.
+// NOLINTNEXTLINE(misc-no-recursion): at most once for each underscore in the command line
+void add_nested_fields(std::string_view variable, const json_object& object,
+                       const std::string& parent, field_values& out) {
+    for (const json_member& each : object.members) {
+        const std::string path = parent + std::string(each.name);
+        const std::string own = field_variable(path);
+        json_object inner;
+        if (own == variable)
+            add_field(own, path, each, out);
+        else if (variable.starts_with(own + "_") && !split_container(each.source, inner))
+            add_nested_fields(variable, inner, path + ".", out);
+    }
+}
+
+/// A nested field gets a variable only on demand, because a body can have any number of them.
+field_values map_to_variables(const json_object& object, const std::vector<std::string>& command) {
+    field_values result;
+    for (const json_member& each : object.members)
+        add_field(variable_name(field_prefix, each.name), std::string(each.name), each, result);
+    for (const std::string& argument : command)
+        for (const std::string_view variable : find_variables(argument))
+            if (!result.contains(variable))
+                add_nested_fields(variable, object, "", result);
+    std::erase_if(
+        result, [](const auto& each) { return each.second.fault.empty() && each.second.is_null; });
     return result;
 }
 
 std::string read_variables(const json_object& object, const std::vector<std::string>& command,
                            const std::function<void(const std::string&)>& warn, task_fields& out) {
-    const auto values = map_to_variables(object);
+    const field_values values = map_to_variables(object, command);
     for (const std::string& argument : command) {
         for (const std::string_view name : find_required_variables(argument)) {
             const auto found = values.find(name);
@@ -106,7 +153,7 @@ std::string read_variables(const json_object& object, const std::vector<std::str
     }
     for (const auto& [name, value] : values)
         if (value.fault.empty())
-            out.variables.push_back(fmt::format("{}={}", name, text_of(*value.member)));
+            out.variables.push_back(fmt::format("{}={}", name, value.text));
         else
             warn(fmt::format("${} is not set: {}", name.substr(0, shown_field_name_size),
                              value.fault));
@@ -160,23 +207,23 @@ std::vector<std::string> find_field_placeholders(std::string_view text) {
 }
 
 std::vector<std::string_view> find_required_variables(std::string_view text) {
-    constexpr std::string_view letters =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
     std::vector<std::string_view> result;
-    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
-         at = text.find(field_prefix, at + 1)) {
-        const std::size_t end = std::min(text.find_first_not_of(letters, at), text.size());
+    for (const std::string_view name : find_variables(text)) {
+        const auto at = static_cast<std::size_t>(name.data() - text.data());
+        const std::size_t end = at + name.size();
         const std::string_view after =
             text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
         const bool has_default = after.find_first_of("-=+") == 0;
         if (text.substr(0, at).ends_with('$') ||
             (text.substr(0, at).ends_with("${") && !has_default))
-            result.push_back(text.substr(at, end - at));
+            result.push_back(name);
     }
     return result;
 }
 
-std::string field_variable(std::string_view name) {
+std::string field_variable(std::string_view path) {
+    std::string name(path);
+    std::erase(name, ']');
     return variable_name(field_prefix, name);
 }
 

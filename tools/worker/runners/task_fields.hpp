@@ -16,10 +16,10 @@ struct task_fields {
 };
 
 /// Finds the fields that `command` names, as a placeholder or as a variable without a default, and
-/// makes a variable of each top-level field that fits into one. A string gives its text, null
-/// counts as missing, and all other values stay JSON, as they are written. `warn` hears of fields
-/// that have no variable. *Errors*: returns what is wrong, "" if nothing is; `out` is then
-/// assigned.
+/// makes a variable of each top-level field that fits into one, and of each nested field that
+/// `command` names. A string gives its text, null counts as missing, and all other values stay
+/// JSON, as they are written. `warn` hears of fields that have no variable. *Errors*: returns what
+/// is wrong, "" if nothing is; `out` is then assigned.
 std::string read_fields(std::string_view body, const std::vector<std::string>& command,
                         bool has_placeholders, const std::function<void(const std::string&)>& warn,
                         task_fields& out);
@@ -33,7 +33,7 @@ std::vector<std::string> find_field_placeholders(std::string_view text);
 /// The variables in `$TASK_FIELD_A` and `${TASK_FIELD_A}`, but not in `${TASK_FIELD_A:-default}`.
 std::vector<std::string_view> find_required_variables(std::string_view text);
 
-/// `first name` gives TASK_FIELD_FIRST_NAME.
-std::string field_variable(std::string_view name);
+/// `first name` gives TASK_FIELD_FIRST_NAME, and `tags[0].id` gives TASK_FIELD_TAGS_0_ID.
+std::string field_variable(std::string_view path);
 
 } // namespace taskwire::tools::worker
