@@ -11,7 +11,7 @@ target_include_directories(taskwire_fuzz_support PUBLIC ${PROJECT_SOURCE_DIR}/te
 # A test build has them as a library, unless it builds no tools.
 set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decoder.cpp
     input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp input/csv_scanner.cpp
-    input/input_reader.cpp input/json_record_reader.cpp input/records.cpp)
+    input/input_reader.cpp input/json_path.cpp input/json_record_reader.cpp input/records.cpp)
 list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 
 foreach(name IN ITEMS table method frame_stream connection session uri http answer records)

@@ -2,7 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include <cstdint>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "target.hpp"
@@ -25,14 +28,21 @@ reading read_all(const tools::input_options& options, std::string_view stream,
     tools::input_reader reader(options);
     reading result;
     std::string warnings;
+    std::set<std::pair<std::uint64_t, std::uint64_t>> ids;
+    bool is_in_record = false;
     for (bool is_last = false; !is_last;) {
         const std::string piece(stream.substr(0, piece_size)); // so that ASan sees a stale view
         stream.remove_prefix(piece.size());
         is_last = piece.empty();
         const tools::record_batch& batch = reader.read(piece, tools::more_after(piece.size()));
         for (const tools::record& each : batch.records) {
+            fuzz::hold(each.begins != std::exchange(is_in_record, !each.ends),
+                       "pieces are in order");
+            if (!each.begins)
+                continue;
+            fuzz::hold(ids.emplace(each.line, each.number_in_line).second, "ids differ");
             result.notes += std::to_string(each.line) + each.fault + "\n";
-            if (each.fault.empty()) {
+            if (each.fault.empty() && !each.too_large) {
                 result.bodies.emplace_back(each.body);
                 result.saved += each.framed;
             }
@@ -62,15 +72,47 @@ tools::input_options options_from(unsigned bits) {
         options.csv.columns = {"a", "3"};
     if (has(7))
         options.encoding = tools::text_encoding::windows_1252;
+    if (has(13)) {
+        options.records.size_max = 24;
+        options.size_margin = 0;
+    }
+    if (has(14)) {
+        options.csv.quoting = has(15) ? tools::csv_quoting::on : tools::csv_quoting::off;
+        tools::parse_json_path(has(15) ? ".a[1].b" : ".a", options.records_at);
+    }
     return options;
 }
 
-/// The first byte chooses the options, the second is the size of the pieces, the rest is a file.
+/// Where a whole parser finds an array at `.a`, its elements are the records.
+void compare_with_parser(std::string_view stream, const std::vector<std::string>& bodies) {
+    int key_count = 0;
+    bool is_deep = false; // comparing it would need much stack
+    const auto watch = [&](int depth, nlohmann::json::parse_event_t event,
+                           const nlohmann::json& value) {
+        key_count +=
+            depth == 1 && event == nlohmann::json::parse_event_t::key && value == "a" ? 1 : 0;
+        is_deep = is_deep || depth > 20;
+        return true;
+    };
+    const auto document = nlohmann::json::parse(stream, watch, false);
+    if (is_deep || key_count != 1 || !document.is_object() || !document.at("a").is_array())
+        return;
+    const nlohmann::json& expected = document.at("a");
+    fuzz::hold(expected.size() == bodies.size(), "each element is a record");
+    for (std::size_t index = 0; index < bodies.size(); ++index)
+        fuzz::hold(expected[index] == (expected[index].is_string()
+                                           ? nlohmann::json(bodies[index])
+                                           : nlohmann::json::parse(bodies[index])),
+                   "a record is its element");
+}
+
+/// The first two bytes choose the options and the size of the pieces; the rest is a file.
 void run(fuzz::input in) {
     const std::string_view bytes = in.rest();
     if (bytes.size() < 3)
         return;
-    const tools::input_options options = options_from(static_cast<unsigned char>(bytes[0]));
+    const tools::input_options options = options_from(
+        static_cast<unsigned char>(bytes[0]) + (256U * static_cast<unsigned char>(bytes[1])));
     const std::string_view stream = bytes.substr(2);
     const reading whole = read_all(options, stream, stream.size());
     const std::size_t piece_size =
@@ -82,7 +124,12 @@ void run(fuzz::input in) {
                        "a row is a JSON object");
         return;
     }
-    const tools::input_options utf8{.format = input_format::json_records};
+    if (options.records_at.size() == 1 && options.size_margin > 0 &&
+        options.encoding == tools::text_encoding::utf8 &&
+        stream.find('\0') == std::string_view::npos)
+        compare_with_parser(stream, whole.bodies);
+    const tools::input_options utf8{.format = input_format::json_records,
+                                    .records_at = options.records_at};
     fuzz::hold(read_all(utf8, whole.saved, whole.saved.size()).bodies == whole.bodies,
                "saved records give the same tasks");
 }

@@ -36,6 +36,9 @@ class reporter {
     void detail(std::string_view text);       // with -v
     void trace(std::string_view text);        // with -vv
 
+    /// Prints a warning even with -q, because data may be skipped or misread.
+    void important_warning(std::string_view text) { say("warning", text); }
+
     /// Prints only the first warning of a `topic`, for texts that vary from task to task.
     void warning_once(std::string_view topic, std::string_view text);
 

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 #include <utility>
 
@@ -17,6 +18,7 @@ namespace {
 
 constexpr std::string_view usual_separators = ",;\t|";
 constexpr std::size_t sample_row_count = 30;
+constexpr std::size_t notes_row_count = 1'000; // are sampled if the first rows look like notes
 constexpr std::size_t sample_size_max = std::size_t{1} << 20U;
 constexpr std::size_t shown_name_size = 40;
 
@@ -35,6 +37,13 @@ std::optional<input_fault> check_format(std::string_view text) {
     return std::nullopt;
 }
 
+/// `"name" "town"`, as R's write.table starts a file. No other separator allows that.
+bool starts_with_spaced_names(std::string_view text) {
+    const std::size_t end = text.find_first_of("\"\r\n", 1);
+    return text.starts_with('"') && end != std::string_view::npos &&
+           text.substr(end).starts_with(R"(" ")");
+}
+
 /// Finds a layout step by step. Each step can set its fault.
 class layout_finder {
   public:
@@ -48,6 +57,9 @@ class layout_finder {
 
     std::optional<csv_layout> find() {
         skip_known_lines();
+        if (!layout_.separator && options_.quoting != csv_quoting::off &&
+            starts_with_spaced_names(rest()))
+            layout_.separator = ' ';
         const std::vector<csv_sample> samples = take_samples();
         if (samples.empty())
             return std::nullopt;
@@ -55,10 +67,24 @@ class layout_finder {
             layout_.fault = check_format(rest());
         const csv_sample sample = choose_sample(samples);
         layout_.separator = sample.separator;
-        if (!layout_.fault && sample.rows.empty())
+        if (sample.rows.empty())
             check_missing_header();
-        else if (!layout_.fault)
-            read_header(sample);
+        if (layout_.fault || sample.rows.empty())
+            return std::move(layout_);
+        const auto table =
+            std::span(sample.rows).subspan(is_header_known() ? 0 : find_header(sample));
+        const bool may_be_notes = !is_header_known() && looks_like_notes(table);
+        if (may_be_notes && lacks_lines_after_notes())
+            return std::nullopt;
+        check_quoting(table);
+        if (!is_header_known())
+            check_header(sample, table);
+        if (may_be_notes)
+            check_for_later_table(table.front());
+        if (options_.lacks_header)
+            number_columns(table.front());
+        else
+            read_header(table, table.size() < sample.rows.size());
         return std::move(layout_);
     }
 
@@ -93,7 +119,8 @@ class layout_finder {
     }
 
     csv_sample sample_with(std::optional<char> separator) const {
-        return take_sample(rest(), is_whole_, separator, layout_.first_line, row_count());
+        return take_sample(rest(), is_whole_, {separator, options_.quoting}, layout_.first_line,
+                           row_count());
     }
     std::size_t row_count() const {
         return layout_.separator && is_header_known() ? 1 : sample_row_count;
@@ -147,33 +174,118 @@ class layout_finder {
                  "check --header-line");
     }
 
-    void read_header(const csv_sample& sample) {
-        if (options_.lacks_header) {
-            layout_.columns = options_.columns;
-            while (options_.columns.empty() &&
-                   layout_.columns.size() < sample.rows.front().cells.size())
-                layout_.columns.push_back(std::to_string(layout_.columns.size() + 1));
+    /// Databases and awk write tab-separated text without quoting, and spreadsheets with it.
+    void check_quoting(std::span<const sample_row> table) {
+        if (layout_.separator != '\t' || options_.quoting != csv_quoting::detected)
             return;
+        const auto is_doubtful = [&](const sample_row& row) {
+            return !row.fault.empty() ||
+                   joins_complete_rows(row.source, '\t', table.front().cells.size());
+        };
+        const auto shows_quoting = [&](const sample_row& row) {
+            return !is_doubtful(row) && (row.next_line > row.line + 1 ||
+                                         row.source.find(R"(""")") != std::string_view::npos ||
+                                         (&row == table.data() && row.source.starts_with('"')));
+        };
+        layout_.may_lack_quoting = std::ranges::none_of(table, shows_quoting);
+        const auto found = std::ranges::find_if(table, is_doubtful);
+        if (layout_.may_lack_quoting && found != table.end())
+            fail(fmt::format("line {}: {}", found->line,
+                             found->fault.empty()
+                                 ? joined_rows
+                                 : "a cell starts with a quote, but is not a quoted cell"),
+                 std::string(quoting_remedy));
+    }
+
+    void fail_between(const sample_row& header, const sample_row& rival) {
+        fail(fmt::format("line {}: the header could be this line or line {}", header.line,
+                         rival.line),
+             fmt::format(
+                 "if line {0} is a title, give --header-line {1}; if {2}, give --header-line {0}",
+                 header.line, rival.line,
+                 header.cells.size() == 1 ? "there is only one column" : "it is the header"));
+    }
+
+    /// Refuses a header that could as well be a title.
+    void check_header(const csv_sample& sample, std::span<const sample_row> table) {
+        const sample_row& header = table.front();
+        if (const sample_row* const rival = find_rival_header(table))
+            return fail_between(header, *rival);
+        const sample_row& full = sample.rows[find_first_full_row(sample)];
+        if (full.line <= header.line || allows_wider_rows() || has_row_names(table))
+            return;
+        const auto is_name = [](const std::string& cell) { return !trimmed(cell).empty(); };
+        if (std::ranges::count_if(header.cells, is_name) == 1 || !has_number(full))
+            fail_between(header, full);
+    }
+
+    bool allows_wider_rows() const {
+        return options_.allows_ragged_rows || !options_.columns.empty();
+    }
+
+    /// The first lines, as far as notes are searched for a table.
+    csv_sample sample_lines() const {
+        return take_sample(rest(), is_whole_, {std::nullopt, csv_quoting::off}, 1, notes_row_count);
+    }
+    bool lacks_lines_after_notes() const {
+        return can_grow_ && !is_hurried_ && sample_lines().rows.size() < notes_row_count;
+    }
+
+    /// Notes can fill the whole sample, and so also mislead the choice of the separator.
+    void check_for_later_table(const sample_row& header) {
+        const csv_sample lines = sample_lines();
+        const std::size_t end =
+            std::max(header.end, lines.rows.empty() ? 0 : lines.rows.back().end);
+        const std::string_view text =
+            rest().substr(0, end).substr(header.end - header.source.size());
+        for (const char each : options_.separator ? std::string(1, *options_.separator)
+                                                  : std::string(usual_separators)) {
+            const csv_sample sample =
+                take_sample(text, true, {each, options_.quoting}, header.line, notes_row_count);
+            if (sample.rows.empty())
+                continue;
+            const sample_row* later =
+                each == layout_.separator ? find_rival_header(sample.rows) : nullptr;
+            if (later == nullptr && !(allows_wider_rows() && layout_.separator))
+                later = find_wider_table(std::span(sample.rows).subspan(1), header.width());
+            // If the wider rows start at once, there are no notes, and the header only lacks names.
+            if (later != nullptr && later != &sample.rows[1])
+                return fail_between(header, *later);
         }
-        const std::size_t index = options_.header_line ? 0 : find_header(sample);
-        const sample_row& header = sample.rows[index];
+    }
+
+    void number_columns(const sample_row& first) {
+        use_given_names();
+        while (options_.columns.empty() && layout_.columns.size() < first.cells.size())
+            layout_.columns.push_back({"", std::to_string(layout_.columns.size() + 1)});
+    }
+
+    void use_given_names() {
+        for (const std::string& each : options_.columns)
+            layout_.columns.push_back({each, each});
+    }
+
+    void read_header(std::span<const sample_row> table, bool has_title) {
+        const sample_row& header = table.front();
         layout_.preamble_size += header.end;
         layout_.first_line = header.next_line;
         if (!header.fault.empty())
             return fail(fmt::format("line {}: {}", header.line, header.fault),
                         "if this line is not the header, give --header-line");
-        if (index > 0) {
+        if (has_title) {
             layout_.warnings.push_back(
                 fmt::format("line {} is the header, and the lines above it are skipped as a title; "
                             "if that is wrong, give --header-line",
                             header.line));
         }
-        layout_.columns = options_.columns;
+        use_given_names();
         if (options_.columns.empty()) {
+            add_column_of_row_names(table);
             name_columns(header);
-            check_unnamed_columns(sample, index);
+            check_surplus_cells(table.subspan(1), header.line);
+            number_unnamed_columns(table.subspan(1));
             if (!options_.header_line)
-                warn_of_doubtful_header(header);
+                warn_of_doubtful_header(table);
         } else if (!options_.header_line) {
             layout_.warnings.push_back(fmt::format("--columns replaces the header in line {}; if "
                                                    "that line is a task, give --no-header",
@@ -181,7 +293,18 @@ class layout_finder {
         }
     }
 
-    void warn_of_doubtful_header(const sample_row& header) {
+    void add_column_of_row_names(std::span<const sample_row> table) {
+        if (options_.allows_ragged_rows || !has_row_names(table))
+            return;
+        layout_.columns.emplace_back();
+        layout_.warnings.push_back(
+            fmt::format("line {} lacks one name, so the first column is taken as row names; if "
+                        "that is wrong, give --columns",
+                        table.front().line));
+    }
+
+    void warn_of_doubtful_header(std::span<const sample_row> table) {
+        const sample_row& header = table.front();
         // A `#` alone is a usual name for a column of row numbers.
         if (const std::string_view first = trimmed(header.cells.front());
             first.starts_with('#') && first != "#") {
@@ -194,14 +317,17 @@ class layout_finder {
                 fmt::format("line {} is taken as the header, although it has a number; if it is a "
                             "task, give --no-header, and if it is a title, --header-line",
                             header.line));
+        } else if (table.size() > 2 && table[1].width() > 1 && !has_number(table[1]) &&
+                   stands_out(table.subspan(1))) {
+            layout_.warnings.push_back(describe_possible_header(table[1].line));
         }
     }
 
     void name_columns(const sample_row& header) {
         std::map<std::string_view, std::size_t> numbers;
-        for (const std::string& cell : std::span(header.cells).first(header.width())) {
+        for (const std::string& cell : header.cells) {
             const std::string_view name = trimmed(cell);
-            layout_.columns.emplace_back(name);
+            layout_.columns.push_back({std::string(name), std::string(name)});
             const auto [first, is_new] = numbers.emplace(name, layout_.columns.size());
             if (name.find('\0') != std::string_view::npos)
                 fail(fmt::format("line {}: the header contains a NUL byte", header.line),
@@ -217,34 +343,35 @@ class layout_finder {
         }
     }
 
-    /// A column without a name is ignored if it is empty. A few rows that are longer than the
-    /// header are refused later, one by one.
-    void check_unnamed_columns(const csv_sample& sample, std::size_t index) {
-        const sample_row& header = sample.rows[index];
-        const sample_row& full = sample.rows[std::max(index, find_first_full_row(sample))];
-        const auto rows = std::span(sample.rows).subspan(index + 1);
-        for (std::size_t column = 0; column < std::max(header.cells.size(), full.width());
-             ++column) {
-            const auto has_value = [column](const sample_row& row) {
-                return column < row.cells.size() && !row.cells[column].empty();
-            };
-            const auto count = static_cast<std::size_t>(std::ranges::count_if(rows, has_value));
-            const bool is_used = column < header.cells.size() ? count > 0 : 2 * count > rows.size();
-            if (!is_used || options_.allows_ragged_rows ||
-                (column < layout_.columns.size() && !layout_.columns[column].empty()))
+    /// If most rows are longer than the header, any of the names may be the missing one. A few such
+    /// rows are refused later, one by one.
+    void check_surplus_cells(std::span<const sample_row> rows, std::uint64_t header_line) {
+        const auto is_longer = [this](const sample_row& row) {
+            return row.width() > layout_.columns.size();
+        };
+        if (!options_.allows_ragged_rows &&
+            2 * static_cast<std::size_t>(std::ranges::count_if(rows, is_longer)) > rows.size())
+            fail(fmt::format("line {}: the header has fewer cells than most rows", header_line),
+                 "name all columns with --columns NAME,NAME,…, or give --ragged to number the last "
+                 "ones; if this line is a title, give --header-line");
+    }
+
+    void number_unnamed_columns(std::span<const sample_row> rows) {
+        std::set<std::string_view> names;
+        for (const csv_column& each : layout_.columns)
+            names.insert(each.name);
+        for (std::size_t index = 0; index < layout_.columns.size(); ++index) {
+            csv_column& column = layout_.columns[index];
+            if (!column.name.empty())
                 continue;
-            std::string remedy =
-                "name all columns with --columns NAME,NAME,…, or give --ragged to use its number";
-            if (&full != &header)
-                remedy += fmt::format("; if line {} is a title, give --header-line {}", header.line,
-                                      full.line);
-            if (header.cells.size() == 1 && !options_.separator)
-                remedy += fmt::format("; if there is only one column, give --header-line {}",
-                                      header.line);
-            return fail(
-                fmt::format("line {}: column {} has values, but its name in the header is empty",
-                            header.line, column + 1),
-                remedy);
+            column.key = std::to_string(index + 1);
+            while (names.contains(column.key))
+                column.key.insert(0, 1, '_');
+            const auto has_value = [&](const sample_row& row) {
+                return row.cells.size() == layout_.columns.size() && !row.cells[index].empty();
+            };
+            column.is_optional =
+                options_.allows_ragged_rows || std::ranges::none_of(rows, has_value);
         }
     }
 
@@ -261,6 +388,12 @@ class layout_finder {
 std::optional<csv_layout> find_layout(std::string_view text, more_input more,
                                       const csv_options& options) {
     return layout_finder(text, more, options).find();
+}
+
+std::string describe_possible_header(std::uint64_t line) {
+    return fmt::format("line {0} becomes a task, although it looks like a header; if it is one, "
+                       "give --header-line {0}",
+                       line);
 }
 
 } // namespace taskwire::tools

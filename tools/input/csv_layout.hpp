@@ -1,5 +1,6 @@
 #pragma once
 
+#include <input/csv_scanner.hpp>
 #include <input/record.hpp>
 
 #include <cstddef>
@@ -18,14 +19,22 @@ struct csv_options {
     bool lacks_header = false;
     std::vector<std::string> columns = {}; // instead of the names in the header
     bool allows_ragged_rows = false;
+    csv_quoting quoting = csv_quoting::detected;
+};
+
+struct csv_column {
+    std::string name;         // "" if the header has none
+    std::string key;          // in the tasks: its name, or else its number
+    bool is_optional = false; // a task has the key only if the cell has a value
 };
 
 /// How to read the rows of a CSV file.
 struct csv_layout {
-    std::optional<char> separator = {};    // none for a single column
-    std::vector<std::string> columns = {}; // "" for one without a name, which must stay empty
-    std::size_t preamble_size = 0;         // bytes before the first row
-    std::uint64_t first_line = 1;          // of the first row
+    std::optional<char> separator = {}; // none for a single column
+    std::vector<csv_column> columns = {};
+    bool may_lack_quoting = false; // it has tabs, and its first rows need no quotes
+    std::size_t preamble_size = 0; // bytes before the first row
+    std::uint64_t first_line = 1;  // of the first row
     std::vector<std::string> warnings = {};
     std::optional<input_fault> fault = {};
 };
@@ -34,6 +43,13 @@ struct csv_layout {
 /// result does not depend on how much more than that it gets.
 std::optional<csv_layout> find_layout(std::string_view text, more_input more,
                                       const csv_options& options);
+
+std::string describe_possible_header(std::uint64_t line);
+
+inline constexpr std::string_view joined_rows =
+    "a quoted cell spans lines that look like complete rows";
+inline constexpr std::string_view quoting_remedy =
+    "give --quoting off if quotes are ordinary characters, or else --quoting on";
 
 /// The remedy for text that is not UTF-8.
 inline constexpr std::string_view encoding_remedy =

@@ -2,6 +2,7 @@
 
 #include <encoding/json_text.hpp>
 #include <encoding/text.hpp>
+#include <input/csv_sample.hpp>
 
 #include <fmt/format.h>
 
@@ -23,22 +24,77 @@ void csv_reader::read(std::string_view chunk, more_input more, record_batch& out
         return;
     while (const csv_row* const row =
                scanner_->scan(std::string_view(buffer_).substr(taken_), is_last)) {
-        const std::size_t at = std::exchange(taken_, taken_ + row->size);
-        if (is_skipped(*row, out))
+        // The last row may lack its line end.
+        const bool spans_lines = scanner_->next_line() > row->line + (is_last ? 0 : 1);
+        if (!is_in_large_row_ && row->size <= size_max_) {
+            add_row(*row, spans_lines, out);
             continue;
-        std::string& body = bodies_.emplace_back();
-        std::string fault = write_object(*row, body);
-        out.records.push_back({.body = body,
-                               .framed = std::string_view(buffer_).substr(at, row->size),
-                               .at = dropped_ + at,
-                               .number = ++number_,
-                               .line = row->line,
-                               .fault = std::move(fault)});
+        }
+        add_piece(row->size, row->line, true, out);
+        if (row->fault == unclosed_quote)
+            out.fault = {fmt::format("line {}: {}", row->line, unclosed_quote),
+                         "correct it, or give --quoting off"};
+        else if (scanner_->next_line() > row->line + 1)
+            out.warnings.push_back(
+                fmt::format("the row in line {} has {} line breaks; check for a stray quote",
+                            row->line, scanner_->next_line() - row->line));
     }
-    if (buffer_.size() - taken_ > record_size_max) {
-        out.fault = {fmt::format("line {}: the row is larger than 512 MiB", scanner_->row_line()),
-                     "check for a quote that is not closed"};
+    if (is_in_large_row_ || buffer_.size() - taken_ > size_max_)
+        add_piece(scanner_->discard(), scanner_->row_line(), false, out);
+}
+
+void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out) {
+    const std::size_t at = std::exchange(taken_, taken_ + row.size);
+    const std::string_view source = std::string_view(buffer_).substr(at, row.size);
+    watch_for_header(row, out);
+    if (is_skipped(row, out))
+        return;
+    std::string& body = bodies_.emplace_back();
+    std::string fault = write_object(row, body);
+    if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
+        layout_.separator && joins_complete_rows(source, *layout_.separator, keys_.size())) {
+        if (layout_.may_lack_quoting)
+            fault = fmt::format("{}; {}", joined_rows, quoting_remedy);
+        else
+            out.warnings.push_back(
+                fmt::format("line {}: {}; {}", row.line, joined_rows, quoting_remedy));
     }
+    out.records.push_back({.body = body,
+                           .framed = source,
+                           .at = dropped_ + at,
+                           .number = ++number_,
+                           .line = row.line,
+                           .fault = std::move(fault)});
+}
+
+void csv_reader::add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out) {
+    const std::size_t at = std::exchange(taken_, taken_ + size);
+    const bool begins = !std::exchange(is_in_large_row_, !ends);
+    number_ += begins ? 1 : 0;
+    out.records.push_back({.framed = std::string_view(buffer_).substr(at, size),
+                           .at = dropped_ + at,
+                           .number = number_,
+                           .line = line,
+                           .too_large = true,
+                           .begins = begins,
+                           .ends = ends});
+}
+
+/// A row of words after an empty row may start a table, unless another empty row follows it.
+void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
+    if (has_reported_header_ || options_.header_line || options_.lacks_header)
+        return;
+    const std::uint64_t previous = std::exchange(possible_header_line_, 0);
+    const bool is_empty = row.is_empty();
+    const bool follows_empty_row = std::exchange(follows_empty_row_, is_empty);
+    if (is_empty)
+        return;
+    has_reported_header_ = previous != 0;
+    if (has_reported_header_)
+        out.warnings.push_back(describe_possible_header(previous));
+    else if (follows_empty_row && row.cells.size() > 1 && !row.cells[1].empty() &&
+             looks_like_header(row.cells) && !repeats_header(row))
+        possible_header_line_ = row.line;
 }
 
 void csv_reader::start(csv_layout layout, record_batch& out) {
@@ -48,24 +104,29 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
     out.warnings = std::move(layout.warnings);
     taken_ = layout.preamble_size;
     out.preamble = std::string_view(buffer_).substr(0, taken_);
-    scanner_.emplace(layout.separator, layout.first_line);
-    columns_ = std::move(layout.columns);
-    for (const std::string& each : columns_) {
-        keys_.emplace_back();
-        if (!each.empty() && append_json_string(keys_.back(), each))
+    scanner_.emplace(csv_dialect{layout.separator, options_.quoting}, layout.first_line);
+    layout_ = std::move(layout);
+    for (const csv_column& each : layout_.columns) {
+        append_json_string(keys_.emplace_back(), each.key);
+        if (!each.name.empty() || options_.lacks_header)
             named_width_ = keys_.size();
     }
 }
 
-/// Files that were joined with `cat` repeat their header.
+/// Files that were joined with `cat` do.
+bool csv_reader::repeats_header(const csv_row& row) const {
+    const auto is_name = [](std::string_view cell, const csv_column& column) {
+        return trimmed(cell.substr(cell.starts_with(utf8_mark) ? utf8_mark.size() : 0)) ==
+               column.name;
+    };
+    return named_width_ > 1 && !options_.lacks_header && row.cells.size() >= named_width_ &&
+           std::ranges::mismatch(row.cells, layout_.columns, is_name).in1 == row.cells.end();
+}
+
 bool csv_reader::is_skipped(const csv_row& row, record_batch& out) const {
     if (row.is_empty())
         return !keeps_empty_rows_ || row.cells.size() < named_width_;
-    const auto is_name = [](std::string_view cell, std::string_view name) {
-        return trimmed(cell.substr(cell.starts_with(utf8_mark) ? utf8_mark.size() : 0)) == name;
-    };
-    if (named_width_ < 2 || options_.lacks_header ||
-        !std::ranges::equal(row.cells, columns_, is_name))
+    if (!repeats_header(row))
         return false;
     out.warnings.push_back(fmt::format("line {} repeats the header, and is skipped", row.line));
     return true;
@@ -81,22 +142,25 @@ std::string csv_reader::write_object(const csv_row& row, std::string& out) const
             row.cells.size(), named_width_);
     }
     out = "{";
-    for (std::size_t column = 0; column < std::max(row.cells.size(), named_width_); ++column) {
+    for (std::size_t column = 0; column < std::max(row.cells.size(), keys_.size()); ++column) {
         const std::string_view value =
             column < row.cells.size() ? row.cells[column] : std::string_view{};
-        const bool is_named = column < keys_.size() && !keys_[column].empty();
-        if (!is_named && value.empty())
+        const bool has_key = column < keys_.size();
+        if (value.empty() && (!has_key || layout_.columns[column].is_optional))
             continue;
-        const std::string number = is_named ? "" : std::to_string(column + 1);
-        if (!is_named &&
-            (!options_.allows_ragged_rows || std::ranges::count(columns_, number) > 0)) {
+        // In a row that is too long, a stray separator has probably pushed the value here.
+        const bool is_surplus =
+            column >= named_width_ && row.cells.size() > keys_.size() && !value.empty();
+        const std::string number = is_surplus ? std::to_string(column + 1) : "";
+        if (is_surplus && (!options_.allows_ragged_rows ||
+                           std::ranges::count(layout_.columns, number, &csv_column::name) > 0)) {
             return fmt::format(
                 "the row has a value in column {}, which has no name; quote cells that "
                 "contain the separator, or give --ragged or --columns",
                 number);
         }
         out += out.size() > 1 ? "," : "";
-        is_named ? out.append(keys_[column]) : out.append("\"").append(number).append("\"");
+        has_key ? out.append(keys_[column]) : out.append("\"").append(number).append("\"");
         out += ':';
         if (!append_json_string(out, value))
             return fmt::format("column {} is not UTF-8; {}", column + 1, encoding_remedy);

@@ -18,23 +18,33 @@ namespace taskwire::tools {
 /// layout, it holds at most one incomplete row.
 class csv_reader {
   public:
-    csv_reader(csv_options options, bool keeps_empty_rows)
-        : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows) {}
+    /// A row of more than `size_max` bytes is passed on in pieces, as too large.
+    csv_reader(csv_options options, bool keeps_empty_rows, std::size_t size_max)
+        : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows), size_max_(size_max) {}
 
     /// Adds the rows that `chunk` completes to `out`. Do not call it again after a fault.
     void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
     void start(csv_layout layout, record_batch& out);
+    void add_row(const csv_row& row, bool spans_lines, record_batch& out);
+    void add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out);
+    void watch_for_header(const csv_row& row, record_batch& out);
+    bool repeats_header(const csv_row& row) const;
     bool is_skipped(const csv_row& row, record_batch& out) const;
     std::string write_object(const csv_row& row, std::string& out) const;
 
     csv_options options_;
     bool keeps_empty_rows_;
+    std::size_t size_max_;
+    csv_layout layout_;
     std::optional<csv_scanner> scanner_; // once the layout is known
-    std::vector<std::string> columns_;
-    std::vector<std::string> keys_; // their names in JSON; "" for those without one
-    std::size_t named_width_ = 0;   // up to the last name
+    std::vector<std::string> keys_;      // of the columns, in JSON
+    std::size_t named_width_ = 0;        // the cells that a row must have
+    bool is_in_large_row_ = false;
+    bool follows_empty_row_ = false;
+    std::uint64_t possible_header_line_ = 0; // of the previous row, or 0
+    bool has_reported_header_ = false;
     std::string buffer_;
     std::size_t taken_ = 0;     // bytes of buffer_ that are out
     std::uint64_t dropped_ = 0; // bytes of the stream before buffer_

@@ -1,7 +1,5 @@
 #include <input/csv_sample.hpp>
 
-#include <input/csv_scanner.hpp>
-
 #include <algorithm>
 #include <map>
 #include <span>
@@ -41,6 +39,62 @@ bool has_several_words(const sample_row& row) {
     return row.cells.front().find(' ') != std::string::npos;
 }
 
+std::size_t width_of(std::span<const std::string> cells) {
+    return static_cast<std::size_t>(cells.rend() -
+                                    std::find_if(cells.rbegin(), cells.rend(), is_filled));
+}
+
+bool is_data(std::string_view cell) {
+    return cell.find_first_of("0123456789@/") != std::string_view::npos;
+}
+
+bool is_address(std::string_view cell) {
+    return cell.find('@', 1) != std::string_view::npos ||
+           cell.find("://") != std::string_view::npos;
+}
+
+/// As in `Owner:,Sales`.
+bool is_label_and_value(const sample_row& row) {
+    return row.width() > 1 && row.cells[0].ends_with(':') && !row.cells[1].ends_with(':');
+}
+
+/// A sentence that was split at its punctuation.
+bool is_prose(const sample_row& row) {
+    return row.cells.size() > 1 && row.cells[1].starts_with(' ');
+}
+
+/// True if `heading` has a word in this column, and all values of `rows` there are data.
+bool names_data(const sample_row& heading, std::span<const sample_row> rows, std::size_t column) {
+    if (!is_filled(heading.cells[column]) || is_data(heading.cells[column]))
+        return false;
+    bool has_value = false;
+    for (const sample_row& row : rows) {
+        if (column >= row.cells.size() || !is_filled(row.cells[column]))
+            continue;
+        if (!is_data(row.cells[column]))
+            return false;
+        has_value = true;
+    }
+    return has_value;
+}
+
+/// The rows above `index` could be a title, or the start of a single column that has lists as
+/// values.
+bool may_be_column_of_lists(const csv_sample& sample, std::size_t index) {
+    const sample_row& first = sample.rows.front();
+    const sample_row& row = sample.rows[index];
+    if (first.cells.size() > 1 || row.follows_empty_row)
+        return false;
+    if (std::ranges::any_of(row.cells, is_address))
+        return true;
+    // A writer of CSV would have quoted a list with commas.
+    if (sample.separator != ';' && sample.separator != '|')
+        return false;
+    const bool is_title =
+        has_several_words(first) && (!is_name(first.cells.front()) || is_data(first.cells.front()));
+    return !is_title && !stands_out(std::span(sample.rows).subspan(index));
+}
+
 struct mode {
     std::size_t value = 0;
     std::size_t count = 0;
@@ -63,14 +117,13 @@ mode find_mode(const csv_sample& sample, Measure measure) {
 } // namespace
 
 std::size_t sample_row::width() const {
-    return static_cast<std::size_t>(cells.rend() -
-                                    std::find_if(cells.rbegin(), cells.rend(), is_filled));
+    return width_of(cells);
 }
 
-csv_sample take_sample(std::string_view text, bool is_last, std::optional<char> separator,
-                       std::uint64_t line, std::size_t row_count_max) {
-    csv_sample result{separator};
-    csv_scanner scanner(separator, line);
+csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect, std::uint64_t line,
+                       std::size_t row_count_max) {
+    csv_sample result{dialect.separator};
+    csv_scanner scanner(dialect, line);
     bool follows_empty_row = false;
     for (std::size_t at = 0; result.rows.size() < row_count_max;) {
         const csv_row* const row = scanner.scan(text.substr(at), is_last);
@@ -78,8 +131,8 @@ csv_sample take_sample(std::string_view text, bool is_last, std::optional<char> 
             break;
         at += row->size;
         if (!row->is_empty())
-            result.rows.push_back(
-                {row->cells, row->fault, row->line, at, scanner.next_line(), follows_empty_row});
+            result.rows.push_back({row->cells, row->fault, row->line, at, scanner.next_line(),
+                                   follows_empty_row, text.substr(at - row->size, row->size)});
         follows_empty_row = row->is_empty();
     }
     return result;
@@ -114,28 +167,89 @@ std::size_t find_header(const csv_sample& sample) {
     if (!sample.separator) {
         const bool has_title = rows.size() > 2 && has_several_words(rows[0]) &&
                                rows[1].follows_empty_row && !rows[2].follows_empty_row &&
-                               looks_like_header(rows[1]);
+                               looks_like_header(rows[1].cells);
         return has_title ? 1 : 0;
     }
     const std::size_t index = find_first_full_row(sample);
-    if (index == 0 || index + 1 == rows.size() || has_number(rows[index]))
+    if (index == 0 || index + 1 == rows.size() || has_number(rows[index]) ||
+        may_be_column_of_lists(sample, index))
         return 0;
     const sample_row& header = rows[index];
     const bool are_single_values = std::ranges::all_of(std::span(rows).first(index), has_one_value);
     if (header.follows_empty_row || (are_single_values && header.width() > 2))
         return index;
     // A title could also be a header that lacks one name.
-    const bool has_evidence = !looks_like_header(rows[index + 1]) ||
+    const bool has_evidence = !looks_like_header(rows[index + 1].cells) ||
                               (are_single_values && has_several_words(rows.front()));
-    return has_evidence && looks_like_header(header) ? index : 0;
+    return has_evidence && looks_like_header(header.cells) ? index : 0;
 }
 
 bool has_number(const sample_row& row) {
     return std::ranges::any_of(row.cells, is_numeric);
 }
 
-bool looks_like_header(const sample_row& row) {
-    return std::ranges::all_of(std::span(row.cells).first(row.width()), is_name);
+bool looks_like_header(std::span<const std::string> cells) {
+    return std::ranges::all_of(cells.first(width_of(cells)), is_name);
+}
+
+bool stands_out(std::span<const sample_row> rows) {
+    for (std::size_t column = 0; column < rows.front().cells.size(); ++column)
+        if (names_data(rows.front(), rows.subspan(1), column))
+            return true;
+    return false;
+}
+
+bool looks_like_notes(std::span<const sample_row> rows) {
+    const auto is_note = [&header = rows.front()](const sample_row& row) {
+        return row.cells.size() != header.cells.size() || row.cells.front().starts_with('#') ||
+               is_label_and_value(row) ||
+               (has_several_words(row) && (row.width() == 1 || is_prose(row)));
+    };
+    return 3 * static_cast<std::size_t>(std::ranges::count_if(rows, is_note)) > rows.size();
+}
+
+const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t width) {
+    const sample_row* found = nullptr;
+    std::map<std::size_t, std::size_t> counts; // of the wider rows from here on, by their cells
+    for (std::size_t remaining = 1; remaining <= rows.size(); ++remaining) {
+        const sample_row& row = rows[rows.size() - remaining];
+        if (row.width() <= width || !row.fault.empty() || (is_prose(row) && row.width() < 4))
+            continue;
+        const std::size_t count = ++counts[row.cells.size()];
+        if (count > 1 && 3 * count > 2 * remaining)
+            found = &row;
+    }
+    return found;
+}
+
+const sample_row* find_rival_header(std::span<const sample_row> rows) {
+    const sample_row& first = rows.front();
+    const bool has_labels = is_label_and_value(first);
+    for (std::size_t index = 1; index + 1 < rows.size(); ++index) {
+        const sample_row& row = rows[index];
+        const bool is_set_off = row.follows_empty_row && !rows[index + 1].follows_empty_row;
+        if (row.width() < std::max<std::size_t>(first.width(), 2) || row.cells == first.cells ||
+            has_number(row) || is_label_and_value(row))
+            continue;
+        if (has_labels && (is_set_off || (is_label_and_value(rows[index - 1]) &&
+                                          stands_out(rows.subspan(index)))))
+            return &row;
+        // If the rows above have the same kind of data, this is only a row that lacks it.
+        for (std::size_t column = 0; is_set_off && column < row.width(); ++column)
+            if (names_data(row, rows.subspan(index + 1), column) &&
+                !names_data(row, rows.subspan(1, index - 1), column))
+                return &row;
+    }
+    return nullptr;
+}
+
+bool has_row_names(std::span<const sample_row> rows) {
+    const sample_row& header = rows.front();
+    const auto starts_with_name = [&header](const sample_row& row) {
+        return row.source.starts_with('"') && row.width() == header.cells.size() + 1;
+    };
+    return rows.size() > 1 && header.cells.size() > 1 && header.source.starts_with('"') &&
+           std::ranges::all_of(rows.subspan(1), starts_with_name);
 }
 
 } // namespace taskwire::tools

@@ -1,8 +1,11 @@
 #pragma once
 
+#include <input/csv_scanner.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +20,7 @@ struct sample_row {
     std::size_t end = 0; // its offset in the sampled text
     std::uint64_t next_line = 0;
     bool follows_empty_row = false;
+    std::string_view source = {}; // in the sampled text
 
     /// The number of cells up to the last one that is not blank.
     std::size_t width() const;
@@ -29,8 +33,8 @@ struct csv_sample {
 };
 
 /// `line` is the number of the first line of `text`. An incomplete row is left out.
-csv_sample take_sample(std::string_view text, bool is_last, std::optional<char> separator,
-                       std::uint64_t line, std::size_t row_count_max);
+csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect, std::uint64_t line,
+                       std::size_t row_count_max);
 
 /// The number of rows that agree on a number of cells above one; 0 if the separator does not fit.
 /// With `starts_with_header` they must agree with the first row.
@@ -46,6 +50,21 @@ std::size_t find_header(const csv_sample& sample);
 bool has_number(const sample_row& row);
 
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
-bool looks_like_header(const sample_row& row);
+bool looks_like_header(std::span<const std::string> cells);
+
+/// True if the first row has a word in a column where all others have numbers, paths or addresses.
+bool stands_out(std::span<const sample_row> rows);
+
+/// True if the first row does not head a table, because many rows look like notes.
+bool looks_like_notes(std::span<const sample_row> rows);
+
+/// The start of a table that has more than `width` columns and most of the remaining rows, or null.
+const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t width);
+
+/// A later row that is more likely the header than the first row, or null.
+const sample_row* find_rival_header(std::span<const sample_row> rows);
+
+/// True if the rows start with a quoted name for which the header has no cell, as R writes them.
+bool has_row_names(std::span<const sample_row> rows);
 
 } // namespace taskwire::tools

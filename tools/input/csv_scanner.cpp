@@ -1,12 +1,31 @@
 #include <input/csv_scanner.hpp>
 
 #include <algorithm>
+#include <utility>
 
 namespace taskwire::tools {
 
 namespace {
 
 constexpr std::size_t cell_count_max = 65'536; // four times what a spreadsheet can have
+
+constexpr std::string_view doubtful_padded_quote =
+    "a quote after a space does not enclose its cell; if it is part of the value, give --quoting "
+    "on";
+
+/// The value of a quoted cell between spaces; nothing if the quotes do not enclose all of it.
+std::optional<std::string> unquote_padded(std::string_view cell) {
+    const std::size_t last = cell.find_last_not_of(' ');
+    std::string value;
+    for (std::size_t at = cell.find('"') + 1; at < last; ++at) {
+        if (cell[at] == '"') {
+            if (cell[++at] != '"')
+                return std::nullopt;
+        }
+        value += cell[at];
+    }
+    return value;
+}
 
 } // namespace
 
@@ -18,7 +37,7 @@ bool csv_row::is_empty() const {
 }
 
 const csv_row* csv_scanner::scan(std::string_view text, bool is_last) {
-    if (text.empty())
+    if (text.empty() && place_ == place::before_row)
         return nullptr;
     if (place_ == place::before_row) {
         row_.cells.assign(1, {});
@@ -44,8 +63,13 @@ const csv_row* csv_scanner::scan(std::string_view text, bool is_last) {
     if (!is_last)
         return nullptr;
     if (place_ == place::quoted)
-        row_.fault = "a quote is not closed before the end of the input";
+        row_.fault = unclosed_quote;
     return end_row();
+}
+
+std::size_t csv_scanner::discard() {
+    row_.cells = std::vector<std::string>(1);
+    return std::exchange(row_.size, 0);
 }
 
 void csv_scanner::take(char next) {
@@ -54,25 +78,68 @@ void csv_scanner::take(char next) {
     } else if (place_ == place::quoted || (place_ == place::after_quote && next == '"')) {
         row_.cells.back() += next;
         place_ = place::quoted;
-    } else if (next == separator_) {
+    } else if (next == dialect_.separator && place_ != place::padded_open) {
+        end_cell();
         if (row_.cells.size() < cell_count_max)
             row_.cells.emplace_back();
         else
             row_.fault = "the row has more than 65 536 cells";
         place_ = place::cell_start;
-    } else if (place_ == place::cell_start && next == '"') {
+    } else if (place_ == place::cell_start && next == '"' && dialect_.quoting != csv_quoting::off) {
         place_ = place::quoted;
     } else {
-        if (place_ == place::after_quote)
-            row_.fault = R"(text follows a closing quote; write "" for a quote inside a cell)";
-        row_.cells.back() += next;
+        take_text(next);
+    }
+}
+
+void csv_scanner::take_text(char next) {
+    row_.cells.back() += next;
+    const bool may_pad =
+        dialect_.quoting == csv_quoting::detected && dialect_.separator.value_or('\t') != '\t';
+    if (place_ == place::after_quote) {
+        row_.fault =
+            R"(text follows a closing quote; write "" for a quote inside a cell, or give --quoting off)";
         place_ = place::unquoted;
+    } else if (place_ == place::cell_start) {
+        place_ = next == ' ' && may_pad ? place::padding : place::unquoted;
+    } else if (place_ == place::padding && next != ' ') {
+        place_ = next == '"' ? place::padded_open : place::unquoted;
+    } else if (place_ != place::unquoted && next == '"') {
+        place_ = place_ == place::padded_open ? place::padded_closed : place::padded_open;
+    }
+}
+
+/// A padded cell is kept as it is written until its end shows whether it is quoted.
+void csv_scanner::end_cell() {
+    std::string& cell = row_.cells.back();
+    if (place_ == place::padded_open) {
+        row_.fault = doubtful_padded_quote;
+    } else if (place_ == place::padded_closed && cell.find('"') != std::string::npos) {
+        if (auto value = unquote_padded(cell))
+            cell = *std::move(value);
+        else if (std::ranges::count(cell, dialect_.separator.value_or('\n')) > 0)
+            row_.fault = doubtful_padded_quote;
     }
 }
 
 const csv_row* csv_scanner::end_row() {
+    end_cell();
     place_ = place::before_row;
     return &row_;
+}
+
+bool joins_complete_rows(std::string_view source, char separator, std::size_t cell_count) {
+    std::size_t line_count = 0;
+    while (!source.empty()) {
+        const std::string_view line = source.substr(0, source.find_first_of("\r\n"));
+        source.remove_prefix(std::min(line.size() + 1, source.size()));
+        if (line.empty())
+            continue;
+        if (static_cast<std::size_t>(std::ranges::count(line, separator)) + 1 != cell_count)
+            return false;
+        ++line_count;
+    }
+    return line_count > 1 && cell_count > 1;
 }
 
 } // namespace taskwire::tools

@@ -9,6 +9,17 @@
 
 namespace taskwire::tools {
 
+enum class csv_quoting {
+    detected, // like `on`, but spaces may surround a quoted cell, and doubtful quotes are reported
+    on,       // as in RFC 4180
+    off,      // a quote is an ordinary character
+};
+
+struct csv_dialect {
+    std::optional<char> separator = {}; // none for a single column
+    csv_quoting quoting = csv_quoting::detected;
+};
+
 struct csv_row {
     std::vector<std::string> cells = {};
     std::size_t size = 0;        // bytes, including the line end
@@ -19,32 +30,53 @@ struct csv_row {
     bool is_empty() const;
 };
 
-/// Splits text into rows and cells, as RFC 4180 describes. Rows end in LF, CRLF or CR. A quote is
-/// special only at the start of a cell. It looks at each byte once, however the text is cut.
+/// Splits text into rows and cells, as RFC 4180 describes. Rows end in LF, CRLF or CR. It looks at
+/// each byte once, however the text is cut.
 class csv_scanner {
   public:
-    /// Without a separator, each row has one cell. `line` is the number of the first line.
-    csv_scanner(std::optional<char> separator, std::uint64_t line)
-        : separator_(separator), line_(line) {}
+    /// `line` is the number of the first line.
+    csv_scanner(csv_dialect dialect, std::uint64_t line) : dialect_(dialect), line_(line) {}
 
     /// Returns the row at the start of `text`, or null if it is incomplete. In that case the next
     /// call must get the same text with more appended. The row is valid until the next call.
     const csv_row* scan(std::string_view text, bool is_last);
+
+    /// Frees what it has of an incomplete row, and returns the number of those bytes. The next call
+    /// of scan() must get the text after them, and only finds where the row ends.
+    std::size_t discard();
 
     /// Where the row that is being scanned starts.
     std::uint64_t row_line() const { return row_.line; }
     std::uint64_t next_line() const { return line_; }
 
   private:
-    enum class place { before_row, cell_start, unquoted, quoted, after_quote };
+    enum class place {
+        before_row,
+        cell_start,
+        unquoted,
+        quoted,
+        after_quote,
+        padding,       // spaces at the start of a cell
+        padded_open,   // a quote has followed them, and the cell has an odd number of quotes
+        padded_closed, // an even number
+    };
 
     void take(char next);
+    void take_text(char next);
+    void end_cell();
     const csv_row* end_row();
 
-    std::optional<char> separator_;
+    csv_dialect dialect_;
     std::uint64_t line_;
     place place_ = place::before_row;
     csv_row row_;
 };
+
+/// True if quotes make one row of several lines, each of which has `cell_count` cells by itself.
+bool joins_complete_rows(std::string_view source, char separator, std::size_t cell_count);
+
+/// The fault of a row that has taken the rest of the input with it.
+inline constexpr std::string_view unclosed_quote =
+    "a quote is not closed before the end of the input";
 
 } // namespace taskwire::tools

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools {
@@ -34,19 +35,28 @@ std::string_view suggest_format(std::string_view first, std::string_view second)
                "task per element, or --lines to silence this warning";
     const std::string both = fmt::format("{}\n{}\n", first, second);
     for (const char separator : {',', ';', '\t'}) {
-        const csv_sample sample = take_sample(both, true, separator, 1, 2);
+        const csv_sample sample = take_sample(both, true, {separator}, 1, 2);
         if (count_agreeing_rows(sample, true) == 2 && sample.rows.front().width() > 1 &&
-            looks_like_header(sample.rows.front()))
+            looks_like_header(sample.rows.front().cells))
             return "stdin looks like CSV with a header, but each line becomes a task; give --csv "
                    "for a task per row, or --lines to silence this warning";
     }
     return {};
 }
 
+std::size_t held_size_max(const input_options& options) {
+    constexpr std::uint64_t message_size_max = std::uint64_t{512} << 20U; // of any broker
+    return static_cast<std::size_t>(std::min(options.records.size_max, message_size_max)) +
+           options.size_margin;
+}
+
 } // namespace
 
 input_reader::input_reader(const input_options& options)
-    : options_(options), plain_(options.records), csv_(options.csv, options.records.keep_empty) {}
+    : options_(options),
+      plain_(options.records),
+      csv_(options.csv, options.records.keep_empty, held_size_max(options)),
+      json_(options.records_at, held_size_max(options)) {}
 
 const record_batch& input_reader::read(std::string_view chunk, more_input more) {
     const bool is_last = more == more_input::none;
@@ -110,9 +120,10 @@ void input_reader::read_structured(std::string_view chunk, more_input more) {
     if (options_.format == input_format::csv)
         csv_.read(text, more, batch_);
     else
-        json_.read(text, is_last, batch_);
+        json_.read(text, more, batch_);
     for (record& each : batch_.records)
-        each.too_large = each.fault.empty() && each.body.size() > options_.records.size_max;
+        if (each.fault.empty() && each.body.size() > options_.records.size_max)
+            each.too_large = true;
 }
 
 } // namespace taskwire::tools

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <input/json_path.hpp>
 #include <input/record.hpp>
 
 #include <cstddef>
@@ -18,18 +19,40 @@ namespace taskwire::tools {
 /// one incomplete record.
 class json_record_reader {
   public:
+    /// With a `path`, the records are the elements of the array there, in each top-level value. A
+    /// record of more than `size_max` bytes without white space is passed on in pieces, as too
+    /// large.
+    json_record_reader(const json_path& path, std::size_t size_max)
+        : finder_(path), wrapper_(wrapper_for(path)), size_max_(size_max) {}
+
     /// Adds the records that `chunk` completes to `out`. Do not call it again after a fault.
-    void read(std::string_view chunk, bool is_last, record_batch& out);
+    void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
     void take_between_records(char next, record_batch& out);
     bool ends_before(char next) const;
     void take(char next, record_batch& out);
+    bool is_too_large() const;
     void end_record(record_batch& out, bool is_cut_short = false);
+    void split_lines(record_batch& out);
+    record& add_record(std::uint64_t line, record_batch& out);
+    bool needs_wrapper() const;
+    void add_value(std::string fault, record_batch& out);
+    void add_piece(bool ends, record_batch& out);
+    void add_leading_nulls(record_batch& out);
     void finish(record_batch& out);
 
+    json_path_finder finder_;
+    json_wrapper wrapper_;
+    std::size_t size_max_;
+
     // the record that is being read
-    std::string source_; // empty between records
+    bool is_in_record_ = false;
+    bool has_pieces_ = false; // its start has been passed on
+    bool are_pieces_wrapped_ = false;
+    char last_token_ = '\0';      // its last byte that is not white space
+    std::uint64_t last_line_ = 0; // of that byte
+    std::string source_;
     std::string compact_;
     std::uint64_t first_line_ = 0;
     std::size_t depth_ = 0;
@@ -38,7 +61,10 @@ class json_record_reader {
 
     std::uint64_t line_ = 1;
     std::uint64_t number_ = 0;
-    std::uint64_t array_line_ = 0; // where the open top-level array starts; 0 if there is none
+    std::uint64_t previous_line_ = 0; // where the previous record starts
+    std::uint64_t number_in_line_ = 0;
+    std::vector<std::uint64_t> null_lines_; // held back while the input has nothing else
+    std::uint64_t array_line_ = 0; // where the open array of records starts; 0 if there is none
     std::uint64_t array_count_ = 0;
     std::size_t mark_size_ = 0; // bytes of a byte order mark that have been skipped
     char previous_ = '\0';

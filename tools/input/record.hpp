@@ -30,9 +30,10 @@ struct record {
     std::uint64_t number = 0; // of the record, from 1, without skipped empty ones
     std::uint64_t line = 0;   // where it starts, as an editor shows it
     bool too_large = false;
-    bool begins = true;     // `framed` is the first piece
-    bool ends = true;       // and the last one
-    std::string fault = {}; // why it cannot be a task; "" if it can
+    bool begins = true;               // `framed` is the first piece
+    bool ends = true;                 // and the last one
+    std::string fault = {};           // why it cannot be a task; "" if it can
+    std::uint64_t number_in_line = 1; // among the records that start there
 };
 
 /// Why the rest of the input cannot be read.
@@ -56,8 +57,5 @@ struct record_batch {
         warnings.clear();
     }
 };
-
-/// A CSV row or JSON record must fit into memory. No broker accepts a larger message.
-inline constexpr std::size_t record_size_max = std::size_t{512} << 20U;
 
 } // namespace taskwire::tools

@@ -28,7 +28,7 @@ std::string parse_separator(const std::string& text, char& out) {
 
 /// The names are a row of CSV themselves.
 std::string parse_columns(const std::string& text, std::vector<std::string>& out) {
-    csv_scanner scanner(',', 1);
+    csv_scanner scanner({','}, 1);
     const csv_row* const row = scanner.scan(text, true);
     if (row == nullptr || !row->fault.empty() || row->size < text.size() || !is_utf8(text))
         return fmt::format("'{}' is not a list of names such as id,path,size", text);
@@ -62,7 +62,7 @@ std::string parse_encoding(std::string text, text_encoding& out) {
 
 void check_csv_options(const command_line& line, const input_options& options) {
     for (const char* each :
-         {"--separator", "--header-line", "--no-header", "--columns", "--ragged"})
+         {"--separator", "--header-line", "--no-header", "--columns", "--ragged", "--quoting"})
         if (options.format != input_format::csv && line.typed.contains(each))
             throw usage_error(fmt::format("{} needs --csv", each));
     if (!options.is_structured() && line.typed.contains("--encoding"))
@@ -108,6 +108,9 @@ option_group record_format_options(input_options& out, raw_input& raw) {
              {"--records", takes::nothing(raw.records),
               "Publish each record of a JSON array or of JSON Lines",
               "The body is the record as compact JSON. If it is a string, the body is its text."},
+             {"--records-at", takes::parsed("PATH", out.records_at, parse_json_path),
+              "Like --records, for the array at PATH in a document",
+              "PATH is like .data.items or .pages[0].rows."},
              {"--separator", takes::parsed("STRING", csv.separator, parse_separator, {}, {"tab"}),
               "The character between cells, or tab"},
              {"--header-line", takes::number(csv.header_line),
@@ -118,8 +121,16 @@ option_group record_format_options(input_options& out, raw_input& raw) {
               "Use these keys instead of those in the header", "NAMES is like id,path,size."},
              {"--ragged", takes::nothing(csv.allows_ragged_rows),
               "Accept rows that are shorter or longer than the header",
-              "Missing cells are empty. A value without a column name has the number of its column "
+              "Missing cells are empty. A surplus value has the number of its column "
               "as key."},
+             {"--quoting",
+              takes::one_of("HOW", csv.quoting,
+                            {{"auto", csv_quoting::detected},
+                             {"on", csv_quoting::on},
+                             {"off", csv_quoting::off}}),
+              "Whether quotes enclose cells",
+              "HOW is auto, on or off. With off, a quote is an ordinary character. auto is like "
+              "on, but allows spaces around a quoted cell, and reports doubtful quotes."},
              {"--encoding",
               takes::parsed("CHARSET", out.encoding, parse_encoding, "utf-8",
                             {"utf-8", "utf-16", "windows-1252"}),
@@ -134,10 +145,15 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
     if (raw.jsonl && (raw.null || raw.whole || delimited))
         throw usage_error(
             "--jsonl reads lines, so it cannot be combined with --null, --delimiter or --whole");
-    if (int{raw.csv} + int{raw.records} + int{raw.jsonl} > 1)
+    const bool has_other_format =
+        raw.csv || raw.jsonl || raw.lines || raw.null || raw.whole || delimited;
+    // A path from the config file yields to another format.
+    const bool has_records =
+        raw.records || (has_other_format ? line.typed : line.given).contains("--records-at");
+    if (int{raw.csv} + int{has_records} + int{raw.jsonl} > 1)
         throw usage_error("give only one of --csv, --records and --jsonl");
     using enum input_format;
-    out.format = raw.csv ? csv : raw.records ? json_records : raw.jsonl ? jsonl : plain;
+    out.format = raw.csv ? csv : has_records ? json_records : raw.jsonl ? jsonl : plain;
     if (out.is_structured() && (raw.lines || raw.null || raw.whole || delimited)) {
         throw usage_error(fmt::format(
             "{} cannot be combined with --lines, --null, --delimiter or --whole{}",

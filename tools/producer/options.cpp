@@ -70,7 +70,8 @@ option_group message_options(producer_options& out, raw_options& raw) {
           "WHEN is like 2026-12-24T18:00Z or 2026-12-24T18:00+01:00. Without an offset, it is "
           "local time."},
          {"--id", takes::one_of("HOW", out.id, ids), "How to choose message ids",
-          "HOW is uuid, sha256 (a hash of the body) or line (the line number)."},
+          "HOW is uuid, sha256 (a hash of the body) or line (the line number; further records in "
+          "line 7 get 7-2, 7-3 and so on)."},
          {"--transient", takes::nothing(task.transient), "Publish non-persistent messages",
           "A classic queue loses them when the broker restarts."}}};
 }

@@ -28,7 +28,8 @@ std::string message_builder::make_id(const new_task& task) {
     case id_choice::sha256:
         return sha256_hex(task.body);
     case id_choice::line:
-        return std::to_string(task.line);
+        return std::to_string(task.line) +
+               (task.number_in_line > 1 ? "-" + std::to_string(task.number_in_line) : "");
     case id_choice::uuid:
         break;
     }

@@ -43,6 +43,7 @@ struct new_task {
     std::uint64_t line = 0;     // the id, with id_choice::line
     std::string_view file = {}; // "" if the body does not come from a file
     const task_overrides* overrides = nullptr;
+    std::uint64_t number_in_line = 1; // if several tasks start in that line
 };
 
 /// Everything that publishing a task needs besides its body.
