@@ -57,6 +57,15 @@ class DryRun(unittest.TestCase):
             style = {"indent": roll.choice([None, 0, 2]), "ensure_ascii": roll.random() < 0.5}
             for text in (json.dumps(records, **style), "\n".join(json.dumps(each, **style) for each in records)):
                 self.assertEqual(objects(text.encode(), "--records"), records, text)
+            text = json.dumps({"before": value(3), "k": {"k": records, "after": value(3)}}, **style)
+            self.assertEqual(objects(text.encode(), "--records-at", ".k.k"), records, text)
+
+    def test_records_in_one_line_have_different_ids(self):
+        self.assertEqual(dry_run(b"[1,2,3,\n4]", "--records", "--id", "line", "--print", "id")[0], b"1\n1-2\n1-3\n2\n")
+
+    def test_quiet_does_not_hide_skipped_input(self):
+        self.assertIn("skipped as a title", dry_run(b"Guests\n\na,b\n1,2\n", "-q", "--csv")[1])
+        self.assertIn("stdin is not read", dry_run(b"a\n", "-q", "--", "q", "-")[1])
 
     def test_encodings(self):
         table = as_csv(list(ROWS[0]), [each.values() for each in ROWS], delimiter="\t")

@@ -19,9 +19,14 @@ std::string read_in_pieces(const input_options& options, std::string_view text, 
         is_last = text.empty();
         const record_batch& batch = reader.read(text.substr(0, size), more_after(text.size()));
         for (const record& each : batch.records)
-            result += (each.fault.empty() ? std::string(each.body)
-                                          : std::to_string(each.line) + ": " + each.fault) +
-                      "\n";
+            if (each.too_large)
+                result += std::string(each.begins ? "<" : "")
+                              .append(each.framed)
+                              .append(each.ends ? ">" : "");
+            else
+                result += (each.fault.empty() ? std::string(each.body)
+                                              : std::to_string(each.line) + ": " + each.fault) +
+                          "\n";
         for (const std::string& each : batch.warnings)
             warnings += each + "\n";
         if (batch.fault)
@@ -55,6 +60,12 @@ read_result read_records(std::string_view text) {
     return read_text({.format = input_format::json_records}, text);
 }
 
+read_result read_records_at(const std::string& path, std::string_view text) {
+    input_options options{.format = input_format::json_records};
+    REQUIRE(parse_json_path(path, options.records_at).empty());
+    return read_text(options, text);
+}
+
 } // namespace
 
 TEST_CASE("a table gives the same tasks however it is saved") {
@@ -82,6 +93,8 @@ TEST_CASE("a table gives the same tasks however it is saved") {
 
 TEST_CASE("skipped titles and headers are reported") {
     CHECK(read_csv("Guests\n\na,b\n1,2\n").warnings.starts_with("line 3 is the header"));
+    CHECK(read_csv("Source,Bank\n\nland,2001,2002,2003,2004\nPeru,1,2,3,4\n")
+              .warnings.starts_with("line 3 is the header"));
     CHECK(read_csv("a,b\n1,2\na,b\n").warnings.starts_with("line 3 repeats the header"));
     CHECK(read_csv("a,b\n1,2\n").warnings.empty());
 }
@@ -100,7 +113,8 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
          "line 1: the separator could be ',' or ';'; choose one with --separator"},
         {"a,b,a\n1,2,3\n",
          "line 1: columns 1 and 3 have the same name, 'a'; name all columns with --columns"},
-        {",a\n0,x\n", "line 1: column 1 has values, but its name in the header is empty; name all"},
+        {"a,b\n0,x,y\n1,z,w\n", "line 1: the header has fewer cells than most rows; name all"},
+        {"a,b,\n1,2,\n1,2,3,\n1,2,\n", "3: the row has a value in column 3, which has no name"},
         {"a,\nx,y\nz,w\n", "if line 1 is a title, give --header-line 2"},
         {"name\nSmith, Ann\nLee, Bo\n", "if there is only one column, give --header-line 1"},
         {"a,b\n\"x\ny\",2\n3\n", "4: the row has only 1 of 2 cells; give --ragged"},
@@ -116,6 +130,86 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
         const read_result result = read_csv(each.first);
         CHECK_MESSAGE(result.mentions(each.second), result.tasks);
     }
+}
+
+TEST_CASE("a doubtful header is refused before any task, and --header-line settles it") {
+    const std::pair<std::string, std::uint64_t> titles[] = {
+        {"Report:,Customers\nOwner:,Sales\n,\n", 4},
+        {"Report,Customers\n\n", 3},
+        {"Report:,Customers\n", 2}};
+    const auto check = [](const std::string& title, std::uint64_t line) {
+        const std::string text = title + "name,mail\nAnn,a@x\nBo,b@x\n";
+        CAPTURE(text);
+        CHECK(read_csv(text).tasks.starts_with("line 1: the header could be this line or line " +
+                                               std::to_string(line) + ";"));
+        CHECK(read_csv(text, {.header_line = line}).tasks.starts_with(R"({"name":"Ann",)"));
+    };
+    for (const auto& each : titles)
+        check(each.first, each.second);
+    for (const char* note : {"a b\n", "a b,\n", "#a\n", "a:,b\n"}) {
+        std::string notes;
+        for (int count = 0; count < 31; ++count)
+            notes += note;
+        check(notes, 32);
+    }
+    for (const char* lists : {"to\na@x;b@x;c@x\nd@x;e@x;f@x\n", "to\nann;bo;cy\ndi;ed;fay\n"}) {
+        CHECK(read_csv(lists).tasks.starts_with("line 1: the header could be"));
+        CHECK(read_csv(lists, {.header_line = 1}).tasks.starts_with(R"({"to":"a)"));
+    }
+}
+
+TEST_CASE("a row that may be a header is reported, and an ordinary gap is not") {
+    CHECK(read_csv("Report,Sales\n\nname,town\nAnn,Leeds\n")
+              .warnings.starts_with("line 3 becomes a task"));
+    CHECK(read_csv("Report,Sales\nname,age\nAnn,3\nBo,4\n")
+              .warnings.starts_with("line 2 becomes a task"));
+    CHECK(read_csv("name,age\nAnn,3\n\nBo,4\nCy,5\n").warnings.empty());
+    CHECK(read_csv("name,town\n\nAnn,Leeds\n\nBo,Oslo\n").warnings.empty());
+}
+
+TEST_CASE("a column without a name has its number as key, unless it is empty") {
+    for (const char* each : {",a,b\n0,x,y\n", ",a,b,,\n0,x,y,,\n", "\"\",\"a\",\"b\"\n\"0\",x,y\n",
+                             "\"a\"\t\"b\"\n\"0\"\tx\ty\n", "\"a\" \"b\"\n\"0\" x y\n"})
+        CHECK(read_csv(each).tasks == "{\"1\":\"0\",\"a\":\"x\",\"b\":\"y\"}\n");
+    CHECK(read_csv(",0,1\n0,x,y\n").mentions(R"({"_1":"0","0":"x","1":"y"})"));
+    CHECK(read_csv("a,,b\n1,,2\n3,x,4\n").mentions(R"({"a":"1","2":"","b":"2"})"));
+    // The value comes after the sample.
+    CHECK(read_csv("a,b,\n1,2,x\n", {.separator = ',', .header_line = 1}).mentions(R"("3":"x")"));
+}
+
+TEST_CASE("quotes do not join rows silently") {
+    const std::string rows = "1\t\"good\n2\t13\"\n";
+    const std::string text = "a\tb\n" + rows;
+    CHECK(read_csv(text).tasks.starts_with("line 2: a quoted cell spans lines"));
+    CHECK(read_csv(text, {.quoting = csv_quoting::off}).mentions(R"({"a":"2","b":"13\""})"));
+    CHECK(read_csv(text, {.quoting = csv_quoting::on}).mentions(R"("good\n2\t13")"));
+    CHECK(read_csv(text, {.separator = '\t', .header_line = 1}).mentions("--quoting off"));
+    CHECK(read_csv("a\tb\n0\tx\n1\t\"Big\" desk\n").tasks.starts_with("line 3: a cell starts"));
+    CHECK(read_csv("\"a\"\tb\n" + rows).warnings.starts_with("line 2: a quoted cell spans"));
+    CHECK(read_csv("a,b\n1,\"good\n2,13\"").warnings.starts_with("line 2: a quoted cell spans"));
+}
+
+TEST_CASE("spaces can surround a quoted cell") {
+    CHECK(read_csv("\"a\", \"b\"\n\"x\",  \"y, \"\"z\"\"\" \n")
+              .mentions(R"({"a":"x","b":"y, \"z\""})"));
+    CHECK(read_csv("a,b\n1, \"Big\" desk\n").mentions(R"("b":" \"Big\" desk")"));
+    CHECK(read_csv("a,b\n1, \"x\n").tasks.starts_with("2: a quote after a space"));
+    CHECK(read_csv("a,b\n1, \"x\"\n", {.quoting = csv_quoting::on}).mentions(R"(" \"x\"")"));
+}
+
+TEST_CASE("a row or record that is too large is passed on before it ends, and costs only itself") {
+    const std::string large(40, 'x');
+    input_options options{.format = input_format::csv,
+                          .records = {.size_max = 20},
+                          .csv = {.separator = ',', .header_line = 1},
+                          .size_margin = 0};
+    CHECK(read_text(options, "a\n" + large + "\n1\n").tasks == "<" + large + "\n>{\"a\":\"1\"}\n");
+    CHECK(read_text(options, "a\n\"" + large).mentions(">line 2: a quote is not closed"));
+    CHECK(input_reader(options).read("a\n" + large, more_input::expected).records.size() == 1);
+    options.format = input_format::json_records;
+    CHECK(read_text(options, "[[\"" + large + "\"],1]").tasks == "<[[\"" + large + "\"]]\n>1\n");
+    CHECK(input_reader(options).read("{\"" + large, more_input::expected).records.size() == 1);
+    CHECK(read_text(options, "{" + std::string(99, ' ') + "\"a\": 1}").tasks == "{\"a\":1}\n");
 }
 
 TEST_CASE("a damaged row does not decide the separator") {
@@ -194,8 +288,9 @@ TEST_CASE("JSON records give the same tasks however they are laid out") {
 }
 
 TEST_CASE("a broken JSON record costs only itself") {
-    for (const char* each : {"{\"a\":1", "{\"a\":\"x", "{'a':1}", "1,2,3", "\"a\",\"b\"",
-                             "{\"a\":1 2}", "{\"a\":\"\xf6\"}"}) {
+    for (const char* each :
+         {"{\"a\":1", "{\"a\":\"x", "{'a':1}", "1,2,3", "\"a\",\"b\"", "{\"a\":1 2}", "{\"a\":1,",
+          "{\"a\":", "{\"a\":[", "{\"a\":[{},", "{\"a\":\"\xf6\"}"}) {
         const read_result result = read_records(std::string("{}\n") + each + "\n{\"b\":2}\n");
         CHECK_MESSAGE(result.tasks.starts_with("{}\n2: "), result.tasks);
         CHECK(result.tasks.ends_with("\n{\"b\":2}\n"));
@@ -209,6 +304,39 @@ TEST_CASE("a broken JSON record costs only itself") {
         CHECK(tasks.substr(tasks.find('\n')) == "\n{}\n");
     }
     CHECK(read_records(R"({"items":[{"a":1}]})").warnings.starts_with("the input is one object"));
+}
+
+TEST_CASE("a broken record of several lines names them, and its parts become no tasks") {
+    const read_result result = read_records("{\"a\":[\n{\"b\":1},\n{\"b\":2}\n");
+    CHECK_FALSE(result.mentions("\"b\""));
+    CHECK(result.warnings.starts_with("lines 1 to 3 are read as one record"));
+}
+
+TEST_CASE("null is a record only beside others, or in an array") {
+    for (const char* each : {"null", "null\nnull\n"})
+        CHECK(read_records(each).tasks.starts_with("line 1: the input has null instead"));
+    CHECK(read_records("null\n1\n").tasks == "null\n1\n");
+    CHECK(read_records("[null]").tasks == "null\n");
+}
+
+TEST_CASE("a path selects the records of each document") {
+    const std::string page = R"({"b":[0],"x":{"a":{"b":[0]}},"s":"\"a\":[",)"
+                             R"("\u0061": {"b" : [1234567890123456789, {"b":[1.50]}], "c":[0]}})";
+    const std::string tasks = "1234567890123456789\n{\"b\":[1.50]}\n";
+    CHECK(read_records_at(".a.b", page + "\n" + page).tasks == tasks + tasks);
+    CHECK(read_records_at("a.b[1].b[]", page).tasks == "1.50\n");
+    CHECK(read_records_at(R"(.[1]."a.b")", R"([{"a.b":[0]},{"a.b":[1]},{"a.b":[2]}])").tasks ==
+          "1\n");
+    CHECK(read_records_at(".", "[1]").tasks == "1\n");
+    CHECK(read_records_at(".a.z", page).tasks ==
+          "line 1: the document has no .a.z; check --records-at; the keys there include b, c");
+    CHECK(read_records_at(".a", page).tasks.starts_with("line 1: .a is not an array"));
+    CHECK(read_records_at(".a", "{\"a\":[1]}\n{}")
+              .tasks.starts_with("1\nline 2: the document has no"));
+    CHECK(read_records_at(".a", R"({"a":[1],)").mentions("the document that starts here is not"));
+    json_path path;
+    for (const char* each : {"", "..a", ".a.", ".a[", ".a[-1]", ".a[].b", ".\"a"})
+        CHECK_FALSE(parse_json_path(each, path).empty());
 }
 
 TEST_CASE("plain lines that look like another format get one warning") {

@@ -106,6 +106,15 @@ class Wait(ResultCase):
         self.assertEqual(out, '{"a":1}\n[[2,3]]\n"b"\n')
         self.assertEqual(self.bodies(), ['{"a":1}', "[2,3]", "b"])
 
+    def test_large_rows_and_records_are_saved_for_the_same_options(self):
+        self.start("--reply", "--fields", self.queue, "sh", "-c", 'printf %s "$TASK_FIELD_A" | wc -c')
+        large, left = "x" * 100_000, self.home / "left"
+        for options, text in ((["--csv"], f"a,b\n1,\n{large},\n22,\n"),
+                              (["--records-at", ".in"], json.dumps({"in": [{"a": 1}, {"a": large}, {"a": 22}]}))):
+            out, _ = self.wait(*options, "-k", "--max-size", "99", "--rejects", left, input=text, expect=1)
+            self.assertEqual(out, "1\n2\n")
+            self.assertEqual(self.wait(*options, input=left.read_text())[0], "100000\n")
+
     def test_a_worker_without_reply_is_suspected(self):
         worker = self.start(self.queue, "true")
         self.hear(self.start_producer("a")[0], "the workers may lack --reply")

@@ -1,6 +1,7 @@
 #include <input/csv_sample.hpp>
 
 #include <algorithm>
+#include <charconv>
 #include <map>
 #include <span>
 
@@ -95,6 +96,22 @@ bool may_be_column_of_lists(const csv_sample& sample, std::size_t index) {
     return !is_title && !stands_out(std::span(sample.rows).subspan(index));
 }
 
+/// True if its numbers are four or more consecutive years, as in the header of a time series.
+bool lists_years(const sample_row& row) {
+    int first = 0;
+    int count = 0;
+    for (const std::string& cell : row.cells) {
+        if (!is_numeric(cell))
+            continue;
+        if (count == 0)
+            std::from_chars(cell.data(), cell.data() + cell.size(), first);
+        if (first < 1700 || first > 2100 || cell != std::to_string(first + count))
+            return false;
+        ++count;
+    }
+    return count >= 4;
+}
+
 struct mode {
     std::size_t value = 0;
     std::size_t count = 0;
@@ -185,7 +202,7 @@ std::size_t find_header(const csv_sample& sample) {
 }
 
 bool has_number(const sample_row& row) {
-    return std::ranges::any_of(row.cells, is_numeric);
+    return std::ranges::any_of(row.cells, is_numeric) && !lists_years(row);
 }
 
 bool looks_like_header(std::span<const std::string> cells) {
@@ -234,8 +251,11 @@ const sample_row* find_rival_header(std::span<const sample_row> rows) {
         if (has_labels && (is_set_off || (is_label_and_value(rows[index - 1]) &&
                                           stands_out(rows.subspan(index)))))
             return &row;
+        const std::size_t rows_below = rows.size() - index - 1;
+        if (!is_set_off || rows_below < std::clamp<std::size_t>(index, 2, 10))
+            continue; // a few rows can agree by chance
         // If the rows above have the same kind of data, this is only a row that lacks it.
-        for (std::size_t column = 0; is_set_off && column < row.width(); ++column)
+        for (std::size_t column = 0; column < row.width(); ++column)
             if (names_data(row, rows.subspan(index + 1), column) &&
                 !names_data(row, rows.subspan(1, index - 1), column))
                 return &row;

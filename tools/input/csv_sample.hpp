@@ -46,7 +46,7 @@ std::size_t find_first_full_row(const csv_sample& sample);
 /// The index of the header. It is 0 unless the rows above it clearly are titles.
 std::size_t find_header(const csv_sample& sample);
 
-/// True if a cell is a number, a date or a time.
+/// True if a cell is a number, a date or a time. A series of years does not count.
 bool has_number(const sample_row& row);
 
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
