@@ -100,11 +100,10 @@ taskwire_add_room(status
 
 # The subcommands. None sees another.
 taskwire_add_room(producer
-    SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_options.cpp
-        kept_input.cpp kept_parts.cpp listed_tasks.cpp options.cpp producer.cpp producer_input.cpp
-        producer_outcomes.cpp producer_target.cpp record_count.cpp rejects_file.cpp
-        reply_consumer.cpp result_collector.cpp result_ledger.cpp results.cpp run.cpp spool.cpp
-        tracker.cpp
+    SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_loop.cpp
+        input_options.cpp kept_input.cpp kept_parts.cpp options.cpp producer.cpp producer_tasks.cpp
+        publish_target.cpp record_count.cpp rejects_file.cpp reply_consumer.cpp result_collector.cpp
+        results.cpp run.cpp run_report.cpp spool.cpp task_ledger.cpp
     USES taskwire_tools_broker taskwire_tools_input taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(worker

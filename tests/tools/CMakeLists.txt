@@ -41,7 +41,7 @@ taskwire_add_room_test(input
     input_reader_test.cpp json_task_test.cpp original_values_test.cpp records_test.cpp)
 taskwire_add_room_test(producer
     delimiter_test.cpp kept_input_test.cpp producer_options_test.cpp producer_parts_test.cpp
-    result_ledger_test.cpp)
+    task_ledger_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp

@@ -1,6 +1,6 @@
 #include <producer/record_count.hpp>
 #include <producer/results.hpp>
-#include <producer/tracker.hpp>
+#include <producer/task_ledger.hpp>
 
 #include <doctest/doctest.h>
 
@@ -12,40 +12,41 @@ using namespace taskwire::tools::producer;
 
 TEST_CASE("outcomes come back in the order of the input") {
     std::string seen;
-    task_tracker tracker([&seen](const tracked_task& task, task_fate fate) {
-        seen += task.id + (fate == task_fate::confirmed ? "+" : "-");
+    task_ledger ledger(result_order::none, [&seen](const tracked_task& task, bool is_done) {
+        seen += task.id + (is_done ? "+" : "-");
     });
-    const auto a = tracker.add({.id = "a", .number = 1, .line = 1, .size = 10});
-    const auto b = tracker.add({.id = "b", .number = 2, .line = 2, .size = 20});
-    const auto c = tracker.add({.id = "c", .number = 3, .line = 3, .size = 40});
-    CHECK(tracker.outstanding() == 3);
-    CHECK(tracker.outstanding_bytes() == 70);
-    tracker.settle(c, task_fate::confirmed);
-    tracker.settle(c, task_fate::nacked); // once settled, it stays so
-    tracker.settle(b, task_fate::returned);
+    ledger.add({.id = "a", .number = 1, .line = 1, .size = 10});
+    ledger.add({.id = "b", .number = 2, .line = 2, .size = 20});
+    ledger.add({.id = "c", .number = 3, .line = 3, .size = 40});
+    CHECK(ledger.outstanding() == 3);
+    CHECK(ledger.outstanding_bytes() == 70);
+    ledger.on_outcome(3, task_outcome::confirmed);
+    ledger.on_outcome(3, task_outcome::nacked); // once settled, it stays so
+    ledger.on_outcome(2, task_outcome::returned);
     CHECK(seen.empty());
-    CHECK(tracker.outstanding_bytes() == 10);
-    tracker.settle(a, task_fate::confirmed);
+    CHECK(ledger.outstanding_bytes() == 10);
+    ledger.on_outcome(1, task_outcome::confirmed);
     CHECK(seen == "a+b-c+");
-    tracker.settle(a, task_fate::nacked);
-    CHECK(tracker.counts().confirmed == 2);
-    CHECK(tracker.counts().confirmed_bytes == 50);
-    CHECK(tracker.counts().returned == 1);
-    CHECK(tracker.counts().nacked == 0);
-    CHECK(tracker.find(a) == nullptr);
+    ledger.on_outcome(1, task_outcome::nacked);
+    CHECK(ledger.counts().confirmed == 2);
+    CHECK(ledger.counts().confirmed_bytes == 50);
+    CHECK(ledger.counts().returned == 1);
+    CHECK(ledger.counts().nacked == 0);
+    CHECK(ledger.find_outstanding(1) == nullptr);
 }
 
 TEST_CASE("what nobody waits for any longer is unknown") {
-    std::vector<task_fate> fates;
-    task_tracker tracker([&fates](const tracked_task&, task_fate fate) { fates.push_back(fate); });
-    tracker.add({.number = 1});
-    const auto second = tracker.add({.number = 2});
-    tracker.add({.number = 3});
-    tracker.settle(second, task_fate::confirmed);
-    tracker.abandon();
-    CHECK(fates == std::vector{task_fate::unknown, task_fate::confirmed, task_fate::unknown});
-    CHECK(tracker.counts().unknown == 2);
-    CHECK(tracker.outstanding() == 0);
+    std::vector<bool> done;
+    task_ledger ledger(result_order::none,
+                       [&done](const tracked_task&, bool is_done) { done.push_back(is_done); });
+    ledger.add({.number = 1});
+    ledger.add({.number = 2});
+    ledger.add({.number = 3});
+    ledger.on_outcome(2, task_outcome::confirmed);
+    ledger.abandon_outcomes();
+    CHECK(done == std::vector{false, true, false});
+    CHECK(ledger.counts().unknown == 2);
+    CHECK(ledger.outstanding() == 0);
 }
 
 TEST_CASE("exit statuses") {

@@ -1,13 +1,15 @@
 #include <producer/dry_run.hpp>
 
-#include <input/json_task.hpp>
 #include <io/descriptor.hpp>
-#include <producer/listed_tasks.hpp>
+#include <io/escalate.hpp>
+#include <producer/input_loop.hpp>
 #include <producer/results.hpp>
 #include <task_format/task_line.hpp>
 
 #include <taskwire/printable.hpp>
 
+#include <asio/co_spawn.hpp>
+#include <asio/io_context.hpp>
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -15,7 +17,6 @@
 #include <cerrno>
 #include <csignal>
 #include <system_error>
-#include <vector>
 
 namespace taskwire::tools::producer {
 
@@ -23,21 +24,18 @@ namespace {
 
 constexpr std::size_t preview_chunk_size = std::size_t{64} * 1024;
 
-/// Like the producer, but without a broker, and so without an event loop.
-class task_preview {
+/// Prints the tasks that the producer would publish.
+class task_preview final : task_sink {
   public:
     task_preview(const producer_options& options, reporter& log)
         : options_(options),
           log_(log),
           messages_(defaults_of(options)),
-          json_(defaults_of(options)) {}
+          input_(io_.get_executor(), options, 0, log, *this) {}
 
     int run() {
-        if (options_.input == input_kind::standard_input)
-            show_stdin();
-        else
-            show_listed_tasks();
-        flush();
+        asio::co_spawn(io_, show_input(), escalate);
+        io_.run();
         if (!end_.input_finished && has_too_many_errors())
             log_.info("a real run would stop here");
         const task_counts& counts = end_.counts;
@@ -53,62 +51,32 @@ class task_preview {
         return options_.errors_max && end_.counts.errors() >= *options_.errors_max;
     }
 
-    void show_listed_tasks() {
-        for (std::uint64_t number = 1; number <= count_listed_tasks(options_); ++number) {
-            if (has_too_many_errors())
-                return;
-            const listed_task next = load_listed_task(options_, number);
-            if (next.fault.empty())
-                show(next.body, next.task);
-            else
-                refuse(next.task, next.fault);
+    asio::awaitable<void> show_input() {
+        const std::optional<advice> error = co_await input_.run();
+        flush();
+        end_.input_finished = input_.is_finished() || end_.output_failed;
+        if (error) {
+            log_.error(error->problem, error->remedy);
+            end_.fault = error->code;
         }
-        end_.input_finished = true;
     }
 
-    void show_stdin() {
-        input_reader reader(options_.reading);
-        std::vector<char> chunk(preview_chunk_size);
-        for (bool is_last = false; !is_last && !end_.fault && !end_.output_failed;) {
-            std::error_code fault;
-            const std::string_view bytes = read_some(STDIN_FILENO, chunk, fault);
-            if (fault)
-                return fail({"cannot read stdin: " + fault.message(), {}, exit_code::no_input});
-            is_last = bytes.empty();
-            const record_batch& batch = reader.read(bytes, more_after(bytes.size()));
-            for (const std::string& each : batch.warnings)
-                log_.warning(each);
-            for (const record& each : batch.records) {
-                show_record(each);
-                if (has_too_many_errors())
-                    return;
-            }
-            flush();
-            if (batch.fault)
-                fail(advise_on_input(*batch.fault, options_.reading));
-        }
-        end_.input_finished = true;
+    void take(input_task& task) override {
+        if (!task.refusal)
+            return show(task.content);
+        ++end_.counts.refused;
+        end_.has_bad_lines = end_.has_bad_lines || task.refusal->is_malformed;
+        log_.error(task.refusal->problem, task.refusal->remedy);
+        if (has_too_many_errors())
+            input_.stop();
     }
 
-    void show_record(const record& from) {
-        const tracked_task task{.number = from.number, .line = from.line};
-        if (from.too_large)
-            return from.begins ? refuse(task, too_large) : void();
-        if (const std::optional<bad_record> bad = check_record(from, options_.reading, json_)) {
-            end_.has_bad_lines = end_.has_bad_lines || bad->is_malformed;
-            ++end_.counts.refused;
-            return log_.error(bad->problem, bad->remedy);
-        }
-        if (options_.reading.format == input_format::jsonl)
-            return show(json_.body(), task, &json_.settings());
-        show(from.body, task);
-    }
+    void end_batch() override { flush(); }
 
-    void show(std::string_view body, const tracked_task& task,
-              const task_overrides* overrides = nullptr) {
+    void show(const new_task& task) {
         ++end_.counts.confirmed;
-        const task_message message = messages_.build({body, task.line, task.file, overrides},
-                                                     std::chrono::system_clock::now());
+        const std::string_view body = task.body;
+        const task_message message = messages_.build(task, std::chrono::system_clock::now());
         if (options_.print == print_choice::json)
             append_task_line(text_, message.properties, body);
         else if (options_.print == print_choice::id)
@@ -122,20 +90,11 @@ class task_preview {
             flush();
     }
 
-    void refuse(const tracked_task& task, std::string_view why) {
-        ++end_.counts.refused;
-        log_.error(fmt::format("{}: {}", label_of(task, options_.input), why));
-    }
-
-    void fail(const advice& why) {
-        log_.error(why.problem, why.remedy);
-        end_.fault = why.code;
-    }
-
     void flush() {
         if (!end_.output_failed && !write_all(STDOUT_FILENO, text_)) {
             end_.output_failed = true;
             log_.error("cannot write to stdout: " + std::generic_category().message(errno));
+            input_.stop();
         }
         text_.clear();
     }
@@ -143,7 +102,8 @@ class task_preview {
     const producer_options& options_;
     reporter& log_;
     message_builder messages_;
-    json_task_reader json_;
+    asio::io_context io_;
+    input_loop input_;
     bool is_terminal_ = ::isatty(STDOUT_FILENO) == 1;
     std::string text_;
     run_end end_{};

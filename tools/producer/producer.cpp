@@ -3,13 +3,23 @@
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <utility>
 
 namespace taskwire::tools::producer {
 
 namespace {
 
 constexpr std::chrono::seconds reader_patience{2}; // after a signal or --wait-timeout
+constexpr std::chrono::seconds plain_interval{5};
+
+result_order result_order_of(const producer_options& options) {
+    if (!options.waits)
+        return result_order::none;
+    return options.keeps_order ? result_order::input : result_order::arrival;
+}
 
 } // namespace
 
@@ -24,23 +34,26 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       signals_(strand_),
       changed_(strand_),
       progress_(strand_, says),
+      input_(strand_, options, to.protocol.frame_max, says, *this),
+      ledger_(result_order_of(options),
+              [this](const tracked_task& task, bool is_done) {
+                  if (is_done && output_)
+                      output_->write(print_line(options_.print, task));
+                  rejects_.settle(task, is_done);
+              }),
       watch_(strand_, says, context_, options.shared.reconnect.value_or(reconnect_default)),
       messages_(defaults_of(options),
-                [this](auto time, auto priority) { return high_priority_.choose(time, priority); }),
-      json_(defaults_of(options), to.protocol.frame_max),
-      tracker_([this](const tracked_task& task, task_fate fate) { on_settled(task, fate); }),
+                [this](auto time, auto priority) {
+                    return target_.high_priority().choose(time, priority);
+                }),
       doubtful_(strand_, watch_, options.queue,
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
                  [this](const error& why) { on_lost(advise(why, context_)); },
                  [this] { return change_channel(); }}) {
-    to_.on_blocked = [this](bool blocked, std::string_view reason) { on_blocked(blocked, reason); };
     if (options.waits) {
         results_.emplace(
-            strand_, options, to, says,
-            result_collector::handlers{[this](const tracked_task& task, bool has_result) {
-                                           rejects_.settle(task, has_result);
-                                       },
-                                       [this] { changed_.now(); }, [this] { stop(); }});
+            strand_, options, to, says, ledger_,
+            result_collector::handlers{[this] { changed_.now(); }, [this] { stop(); }});
     }
 }
 
@@ -48,7 +61,8 @@ int producer::run() {
     if (!options_.rejects.empty()) {
         rejects_.open(options_, strand_,
                       {[this](std::error_code why, const std::string& remedy) {
-                           on_output_failure("the --rejects file", why.message(), remedy);
+                           report_.on_output_failure("the --rejects file", why.message(), remedy);
+                           changed_.now();
                        },
                        [this] { changed_.now(); }});
     }
@@ -84,25 +98,25 @@ asio::awaitable<void> producer::work() {
                                  context_.user, context_.vhost));
         std::function<asio::awaitable<void>()> prepare = [this] { return find_target(); };
         co_await watch_.repeat_until_done(std::move(prepare));
-        if (!fault_ && !publisher_)
+        if (!report_.has_failed() && !publisher_)
             co_await open_publisher();
     } catch (const error& fault) {
         if (link_ == link_state::needed)
-            fail(advise(fault, context_));
+            report_.fail(advise(fault, context_));
     }
-    if (results_ && !fault_ && !is_stopped()) {
+    if (results_ && !report_.has_failed() && !input_.is_stopped()) {
         const std::optional<advice> obstacle = co_await results_->replies().open();
         if (obstacle)
-            fail(*obstacle);
+            report_.fail(*obstacle);
     }
-    if (!fault_ && !is_stopped()) {
+    if (!report_.has_failed() && !input_.is_stopped()) {
         co_await publish_input();
         co_await await_end();
     }
     link_ = link_state::released;
-    released_ = clock::now();
-    if (!fault_ && !is_stopped() && watch_.is_connected())
-        co_await look_for_moved_tasks();
+    report_.on_published();
+    if (!report_.has_failed() && !input_.is_stopped() && watch_.is_connected())
+        co_await target_.check_for_moved_tasks(client_, ledger_.counts().confirmed);
     if (client_) {
         const auto ignored = [](std::error_code) {};
         client_.close(ignored);
@@ -117,6 +131,11 @@ client_options producer::make_client_options() {
     const auto reconnect = options_.shared.reconnect.value_or(reconnect_default);
     client_options result;
     result.connect = to_;
+    result.connect.on_blocked = [this](bool blocked, std::string_view reason) {
+        blocked_ = blocked;
+        says_.warning(describe_blocked(blocked, reason));
+        changed_.now();
+    };
     result.recovery.reconnect_for = reconnect.at_most;
     if (!options_.shared.reconnect)
         result.recovery.start_for = std::chrono::milliseconds::zero();
@@ -127,6 +146,20 @@ client_options producer::make_client_options() {
         changed_.now();
     };
     return result;
+}
+
+/// Called before the input is read: a typo in a name must not consume or lose tasks.
+asio::awaitable<void> producer::find_target() {
+    if (!target_.needs_set_up()) {
+        co_await open_publisher();
+        const publisher opened = std::exchange(publisher_, {});
+        const bool is_found = co_await target_.is_found_by(opened);
+        if (is_found) {
+            publisher_ = opened;
+            co_return;
+        }
+    }
+    co_await target_.set_up(client_);
 }
 
 asio::awaitable<void> producer::open_publisher() {
@@ -146,8 +179,41 @@ asio::awaitable<void> producer::change_channel() {
     co_await open_publisher();
 }
 
+asio::awaitable<void> producer::publish_input() {
+    if (results_) {
+        results_->start();
+    } else if (options_.print != print_choice::none) {
+        output_.emplace(strand_, STDOUT_FILENO);
+        output_->on_taken([this] { changed_.now(); });
+        output_->on_failure([this](std::error_code why) {
+            if (why == std::errc::broken_pipe) // tasks matter more than their ids
+                says_.warning("the reader of stdout has gone away; publishing continues");
+            else
+                report_.on_output_failure("stdout", why.message());
+            changed_.now();
+        });
+    }
+    const std::optional<std::uint64_t> total = input_.count_tasks();
+    report_.on_started(total);
+    progress_.start({options_.shared.progress == progress_choice::plain, plain_interval},
+                    [this, total](std::size_t width) {
+                        if (results_)
+                            return results_->is_waiting() ? results_->render_progress(total, width)
+                                                          : "";
+                        return link_ == link_state::released
+                                   ? ""
+                                   : report_.render_progress(watch_.is_connected(), width);
+                    });
+    const std::optional<advice> obstacle = co_await input_.run();
+    if (obstacle)
+        report_.fail(*obstacle);
+}
+
 /// Who reads our output may take his time, until we are told to end.
 asio::awaitable<void> producer::await_end() {
+    const auto is_unread = [this] {
+        return (output_ && output_->pending() > 0) || rejects_.pending() > 0;
+    };
     while (awaits_confirms() || (is_unread() && signals_.count() == 0))
         co_await changed_.wait();
     const auto patient_until = clock::now() + reader_patience;
@@ -163,9 +229,9 @@ asio::awaitable<void> producer::await_results(result_collector& results) {
     const auto patient_until = [&] {
         return std::max(given_up_at, results.last_read_at()) + reader_patience;
     };
-    while (!results.is_settled() && clock::now() < patient_until())
+    while (!ledger_.is_settled() && clock::now() < patient_until())
         co_await changed_.wait_until(patient_until());
-    results.abandon();
+    ledger_.abandon_results();
     results.stop_waiting();
     co_await results.replies().close();
     co_await await_end(); // of a pipe that gets the --rejects
@@ -173,12 +239,61 @@ asio::awaitable<void> producer::await_results(result_collector& results) {
 
 /// After a signal the confirms are still awaited, but --wait-timeout bounds the whole run.
 bool producer::awaits_confirms() const {
-    return tracker_.outstanding() > 0 &&
+    return ledger_.outstanding() > 0 &&
            (!results_ || results_->is_waiting() || signals_.count() > 0);
 }
 
 bool producer::awaits_results() const {
-    return results_ && !results_->is_settled() && results_->is_waiting();
+    return results_ && !ledger_.is_settled() && results_->is_waiting();
+}
+
+void producer::on_closed(const close_reason& why) {
+    watch_.on_ended();
+    if (link_ != link_state::needed)
+        return;
+    link_ = link_state::lost;
+    if (!report_.has_started())
+        report_.fail(advise(why, context_));
+    else if (!input_.is_finished() || ledger_.outstanding() > 0)
+        report_.on_interrupted(advise(why, context_), false);
+    stop();
+}
+
+void producer::on_signal(int number) {
+    stop();
+    if (signals_.count() > 1)
+        report_.on_second_signal(number);
+    if (signals_.count() > 1 || !report_.has_started())
+        return io_.stop();
+    report_.on_first_signal();
+    if (results_)
+        results_->stop_waiting();
+}
+
+/// Stops reading; outstanding tasks can still be confirmed.
+void producer::stop() {
+    input_.stop();
+    changed_.now();
+}
+
+int producer::finish() {
+    signals_.release();
+    ledger_.abandon_outcomes();
+    const result_counts results = results_ ? results_->finish() : result_counts{};
+    const char* const nobody = "it is not being read, so the remaining output is lost";
+    if (output_) {
+        output_->finish(std::chrono::milliseconds::zero());
+        if (output_->pending() > 0)
+            report_.on_output_failure("stdout", nobody);
+    }
+    // The old rejects may still be on their way through a pipe, or nothing may replace them.
+    rejects_.finish(!input_.is_all_read() &&
+                    (input_.reads_pipe() || ledger_.counts().settled() == 0));
+    if (rejects_.pending() > 0)
+        report_.on_output_failure("the --rejects file", nobody);
+    if (rejects_.lost() > 0)
+        report_.on_lost_rejects(rejects_.lost());
+    return report_.finish(input_, results);
 }
 
 } // namespace taskwire::tools::producer

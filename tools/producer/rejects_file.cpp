@@ -108,19 +108,18 @@ void rejects_file::hold(const record_batch& batch) {
 void rejects_file::remember(const record& from, tracked_task& task) {
     if (kept_ && !full_) {
         used_ = end_of(from);
-        held_.push_back({from.number, begin_of(from), used_});
+        task.held_begin = begin_of(from);
+        task.held_end = used_;
     } else if (is_open()) {
         task.rejected = from.framed;
     }
 }
 
 void rejects_file::settle(const tracked_task& task, bool is_confirmed) {
-    if (kept_ && !held_.empty() && held_.front().number == task.number) {
-        kept_->settle(held_.front().from, held_.front().to, !is_confirmed);
-        held_.pop_front();
-    } else if (!is_confirmed && !task.rejected.empty()) {
+    if (kept_ && task.held_end > 0)
+        kept_->settle(task.held_begin, task.held_end, !is_confirmed);
+    else if (!is_confirmed && !task.rejected.empty())
         append(task.rejected);
-    }
 }
 
 void rejects_file::append(std::string_view task) {

@@ -5,10 +5,9 @@
 #include <io/unique_fd.hpp>
 #include <producer/kept_input.hpp>
 #include <producer/options.hpp>
-#include <producer/tracker.hpp>
+#include <producer/tracked_task.hpp>
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -60,11 +59,6 @@ class rejects_file {
     void append(std::string_view task);
     void write_to_stream(std::string_view bytes);
     void lose_task(std::error_code why);
-    struct held_task {
-        std::uint64_t number = 0;
-        std::uint64_t from = 0; // in kept_
-        std::uint64_t to = 0;
-    };
     std::uint64_t begin_of(const record& what) const { return what.at + shift_; }
     std::uint64_t end_of(const record& what) const { return begin_of(what) + what.framed.size(); }
 
@@ -74,7 +68,6 @@ class rejects_file {
     unique_fd file_;
     std::optional<output> to_;
     std::optional<kept_input> kept_;
-    std::deque<held_task> held_;              // those that are not settled
     std::error_code full_;                    // why kept_ does not hold the batch
     std::uint64_t shift_ = 0;                 // from a place in the input to one in kept_
     std::uint64_t used_ = 0;                  // end of the last record that became a task

@@ -46,7 +46,8 @@ std::chrono::milliseconds delay_of(const producer_options& options) {
 } // namespace
 
 result_collector::result_collector(const strand& executor, const producer_options& options,
-                                   const connect_options& to, reporter& log, handlers report)
+                                   const connect_options& to, reporter& log, task_ledger& ledger,
+                                   handlers report)
     : strand_(executor),
       options_(options),
       log_(log),
@@ -54,7 +55,7 @@ result_collector::result_collector(const strand& executor, const producer_option
       replies_(executor, options, to, log,
                {[this](const delivery& reply) { on_reply(reply); },
                 [this](const advice& why) { give_up(why.problem, why.remedy); }}),
-      ledger_(options.keeps_order, report_.on_settled),
+      ledger_(ledger),
       out_(executor, STDOUT_FILENO),
       timeout_(executor),
       stopped_(executor),
@@ -64,7 +65,7 @@ result_collector::result_collector(const strand& executor, const producer_option
         print();
     });
     out_.on_failure([this](std::error_code why) {
-        ledger_.abandon();
+        ledger_.abandon_results();
         give_up(why == std::errc::broken_pipe ? "the reader of stdout has gone away"
                                               : "cannot write to stdout: " + why.message());
     });
@@ -83,26 +84,17 @@ void result_collector::start() {
     });
 }
 
-void result_collector::add(const tracked_task& task) {
-    ++added_count_;
-    ledger_.add(task);
-    if (!is_waiting_)
-        ledger_.on_unconfirmed(task.number); // it is not published
-}
-
-void result_collector::on_published(const tracked_task& task, bool is_confirmed) {
-    if (!is_confirmed) {
-        ledger_.on_unconfirmed(task.number);
-        return print();
-    }
-    if (unanswered_count() == 0)
+void result_collector::on_outcome(task_outcome outcome) {
+    if (outcome != task_outcome::confirmed)
+        print(); // later results may have waited for this task
+    else if (unanswered_count() <= 1)
         silent_since_ = clock::now() + delay_of(options_);
-    ++confirmed_count_;
 }
 
 /// A reply can overtake the confirm of its task.
 std::uint64_t result_collector::unanswered_count() const {
-    return confirmed_count_ - std::min(confirmed_count_, counts_.done + counts_.failed);
+    const std::uint64_t confirmed = ledger_.counts().confirmed;
+    return confirmed - std::min(confirmed, counts_.done + counts_.failed);
 }
 
 void result_collector::on_reply(const delivery& reply) {
@@ -126,7 +118,7 @@ void result_collector::print() {
     settle_printed();
     while (out_.pending() < unread_size_max && unread_.size() < unread_count_max &&
            !out_.is_closed()) {
-        const std::optional<result_ledger::result> next = ledger_.next_result();
+        const std::optional<task_ledger::result> next = ledger_.next_result();
         if (!next)
             break;
         const reply_status status = parse_reply_headers(table_view::of_validated(next->headers));
@@ -202,10 +194,11 @@ void result_collector::stop() {
 }
 
 result_counts result_collector::finish() {
+    print(); // results that have waited for a task whose outcome was abandoned
     out_.on_taken({});
     out_.finish(std::chrono::milliseconds::zero());
     settle_printed();
-    ledger_.abandon();
+    ledger_.abandon_results();
     printed_.missing = ledger_.missing_count();
     if (const std::optional<tracked_task>& first = ledger_.first_missing()) {
         const std::string label = label_of(*first, options_.input);
@@ -227,7 +220,8 @@ std::string result_collector::render_progress(std::optional<std::uint64_t> total
     const auto now = clock::now();
     const std::uint64_t count = counts_.done + counts_.failed;
     rate_.add(count - std::exchange(shown_count_, count), now);
-    const std::uint64_t unread_count = total > added_count_ ? total.value_or(0) - added_count_ : 0;
+    const std::uint64_t unread_count =
+        total > ledger_.added_count() ? total.value_or(0) - ledger_.added_count() : 0;
     return render(result_progress{.done = counts_.done,
                                   .failed = counts_.failed,
                                   .remaining = ledger_.awaited_count() + unread_count,

@@ -5,7 +5,7 @@
 #include <io/output.hpp>
 #include <io/wake_up.hpp>
 #include <producer/reply_consumer.hpp>
-#include <producer/result_ledger.hpp>
+#include <producer/task_ledger.hpp>
 
 #include <asio/steady_timer.hpp>
 
@@ -25,31 +25,27 @@ namespace taskwire::tools::producer {
 class result_collector {
   public:
     struct handlers {
-        result_ledger::sink on_settled;
-        /// is_settled() or is_waiting() may have changed.
+        /// is_waiting() or the ledger's is_settled() may have changed.
         std::function<void()> on_change;
         /// It waits for no more replies, and has said why: further tasks must not be published.
         std::function<void()> on_given_up;
     };
 
     result_collector(const strand& executor, const producer_options& options,
-                     const connect_options& to, reporter& log, handlers report);
+                     const connect_options& to, reporter& log, task_ledger& ledger,
+                     handlers report);
 
     reply_consumer& replies() { return replies_; }
 
     /// Starts --wait-timeout.
     void start();
-    void add(const tracked_task& task);
-    void on_published(const tracked_task& task, bool is_confirmed);
+    /// Call it after the ledger has got the outcome of a task.
+    void on_outcome(task_outcome outcome);
     /// Results that have arrived are still printed.
     void stop_waiting();
     bool is_waiting() const { return is_waiting_; }
-    /// True if each task's result is printed or missing.
-    bool is_settled() const { return ledger_.is_settled(); }
     /// When the reader of stdout has last taken some output.
     std::chrono::steady_clock::time_point last_read_at() const { return last_read_at_; }
-    /// Results that are not printed yet count as missing.
-    void abandon() { ledger_.abandon(); }
     /// Lets the event loop end.
     void stop();
     /// After the event loop. Reports the missing results.
@@ -78,7 +74,7 @@ class result_collector {
     reporter& log_;
     handlers report_;
     reply_consumer replies_;
-    result_ledger ledger_;
+    task_ledger& ledger_;
     output out_;
     std::deque<unread_result> unread_;
     asio::steady_timer timeout_;
@@ -88,8 +84,6 @@ class result_collector {
     clock::time_point last_read_at_;
     result_counts counts_; // of replies
     result_counts printed_;
-    std::uint64_t added_count_ = 0;
-    std::uint64_t confirmed_count_ = 0;
     std::uint64_t shown_count_ = 0; // of results, when progress was shown last
     bool is_waiting_ = true;
 };

@@ -48,26 +48,6 @@ std::string label_of(const tracked_task& task, input_kind input) {
     return fmt::format("task {}", task.number);
 }
 
-std::optional<bad_record> check_record(const record& from, const input_options& reading,
-                                       json_task_reader& json) {
-    if (!from.fault.empty())
-        return bad_record{fmt::format("line {}: {}", from.line, from.fault)};
-    const auto fault = reading.format == input_format::jsonl ? json.read(from.body) : std::nullopt;
-    if (!fault)
-        return std::nullopt;
-    return bad_record{
-        fmt::format("line {}, column {}: {}", from.line, column_of(from.body, fault->at),
-                    fault->text),
-        fault->is_record ? "to publish each JSON record as a body, use --records instead of --jsonl"
-                         : "",
-        !fault->is_too_large};
-}
-
-advice advise_on_input(const input_fault& fault, const input_options& reading) {
-    return {fault.problem, fault.remedy,
-            reading.is_structured() ? exit_code::data_error : exit_code::usage};
-}
-
 std::string print_line(print_choice choice, const tracked_task& task) {
     if (choice == print_choice::none)
         return {};

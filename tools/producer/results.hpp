@@ -1,10 +1,9 @@
 #pragma once
 
-#include <broker/advice.hpp>
+#include <cli/exit_code.hpp>
 #include <console/summary.hpp>
-#include <input/json_task.hpp>
 #include <producer/options.hpp>
-#include <producer/tracker.hpp>
+#include <producer/tracked_task.hpp>
 #include <task_format/reply.hpp>
 
 #include <optional>
@@ -13,23 +12,8 @@
 /// The results of a run: messages about its tasks, lines on stdout, an exit status.
 namespace taskwire::tools::producer {
 
-inline constexpr const char* too_large = "it is larger than --max-size";
-
 /// "task 3 (line 4)"
 std::string label_of(const tracked_task& task, input_kind input);
-
-/// Why a record is not a task.
-struct bad_record {
-    std::string problem;
-    std::string remedy = {};
-    bool is_malformed = true; // false: only too large
-};
-
-/// With --jsonl, `json` then has the task.
-std::optional<bad_record> check_record(const record& from, const input_options& reading,
-                                       json_task_reader& json);
-
-advice advise_on_input(const input_fault& fault, const input_options& reading);
 
 /// The line of --print for a confirmed task, with its newline; "" for none.
 std::string print_line(print_choice choice, const tracked_task& task);

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -37,6 +38,13 @@ void check_files(const producer_options& options) {
                 fmt::format("cannot read {}: {}", path,
                             std::error_code(errno, std::generic_category()).message()),
                 exit_code::no_input);
+}
+
+/// After `--`, a `-` is a body, although it may be meant as stdin.
+bool leaves_stdin_unread(const producer_options& options) {
+    struct stat status{};
+    return options.bodies == std::vector<std::string>{"-"} && ::fstat(STDIN_FILENO, &status) == 0 &&
+           (status.st_size > 0 || S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
 }
 
 int show_short_help() {
@@ -72,8 +80,11 @@ int run(const invocation& call) {
     console out(call.tool, options.shared, to);
     if (is_terminal)
         out.says.info("stdin is a terminal, so no tasks are read");
+    if (leaves_stdin_unread(options))
+        out.says.important_warning("stdin is not read, because '-' after '--' is a BODY; leave out "
+                                   "the '-' to publish the lines of stdin");
     if (options.is_dry_run) {
-        out.line.detach(); // the event loop does not run
+        out.line.detach(); // a dry run writes without an event loop
         return dry_run(options, out.says);
     }
     return producer(out.io, options, to, out.says).run();

@@ -1,4 +1,4 @@
-#include <producer/result_ledger.hpp>
+#include <producer/task_ledger.hpp>
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@ struct ledger_fixture {
     /// The spool is so small that it uses its file.
     ledger_fixture(bool keeps_order, std::uint64_t count)
         : ledger(
-              keeps_order,
+              keeps_order ? result_order::input : result_order::arrival,
               [this](const tracked_task& task, bool has_result) {
                   settled += has_result ? "+" : task.rejected;
               },
@@ -31,7 +31,7 @@ struct ledger_fixture {
     }
 
     std::string settled; // "+" for a task with a result, and otherwise its number
-    result_ledger ledger;
+    task_ledger ledger;
 };
 
 } // namespace
@@ -66,7 +66,7 @@ TEST_CASE("in order, results wait for the first task") {
 
 TEST_CASE("results behind a missing one are still printed") {
     ledger_fixture f(true, 5);
-    f.ledger.on_unconfirmed(1);
+    f.ledger.on_outcome(1, task_outcome::nacked);
     f.ledger.on_reply(2, "", "b");
     f.ledger.on_reply(4, "", "d");
     CHECK(f.print() == "b");
@@ -78,11 +78,24 @@ TEST_CASE("results behind a missing one are still printed") {
     CHECK(f.ledger.first_missing().value_or(tracked_task{}).line == 4);
 }
 
+TEST_CASE("a task is settled once, whether its confirm or its reply comes first") {
+    ledger_fixture f(false, 2);
+    f.ledger.on_outcome(2, task_outcome::confirmed);
+    f.ledger.on_reply(1, "", "a");
+    CHECK(f.print() == "a");
+    CHECK(f.ledger.outstanding() == 1);
+    f.ledger.on_outcome(1, task_outcome::confirmed);
+    CHECK(f.settled == "+");
+    f.ledger.abandon_results();
+    CHECK(f.settled == "+2");
+    CHECK(f.ledger.counts().confirmed == 2);
+}
+
 TEST_CASE("a result that the reader has not taken is missing") {
     ledger_fixture f(false, 1);
     f.ledger.on_reply(1, "", "a");
     CHECK(f.ledger.next_result());
-    f.ledger.abandon();
+    f.ledger.abandon_results();
     CHECK(f.settled == "1");
     CHECK(f.ledger.missing_count() == 1);
 }

@@ -1,0 +1,107 @@
+#pragma once
+
+#include <broker/advice.hpp>
+#include <console/reporter.hpp>
+#include <input/json_task.hpp>
+#include <io/descriptor.hpp>
+#include <producer/options.hpp>
+#include <producer/tracked_task.hpp>
+
+#include <taskwire/asio.hpp>
+
+#include <asio/posix/stream_descriptor.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace taskwire::tools::producer {
+
+/// Why a part of the input cannot be a task.
+struct bad_record {
+    std::string problem;
+    std::string remedy = {};
+    bool is_malformed = true; // false: only too large, or unreadable
+};
+
+/// *Lifetimes*: its views and pointers are valid until the next task is read.
+struct input_task {
+    tracked_task tracked;
+    new_task content = {};
+    std::optional<bad_record> refusal = {};
+    const record* source = nullptr;      // if it comes from stdin
+    std::string* movable_body = nullptr; // if it does not: the storage of `content.body`
+};
+
+/// What an input_loop feeds: the producer, or a dry run.
+class task_sink {
+  public:
+    task_sink() = default;
+    task_sink(const task_sink&) = delete;
+    task_sink& operator=(const task_sink&) = delete;
+    virtual ~task_sink() = default;
+
+    /// Before and after the tasks from one read of stdin.
+    virtual void start_batch(const record_batch& /*batch*/) {}
+    virtual void end_batch() {}
+
+    /// await_room() is called only if has_room() is false, so that a task costs no coroutine.
+    virtual bool has_room(const input_task& /*task*/) const { return true; }
+    virtual asio::awaitable<void> await_room(const input_task& /*task*/) { co_return; }
+    virtual void take(input_task& task) = 0;
+    /// Gets each piece of a record that is too large, after take() has got its refusal.
+    virtual asio::awaitable<void> take_piece(const record& /*piece*/) { co_return; }
+
+    /// True if it still takes the tasks that have been read when the loop is stopped.
+    virtual bool keeps_unsent() const { return false; }
+};
+
+/// Reads the tasks from the command line, from files or from stdin, and feeds them to a sink.
+/// *Lifetimes*: references are borrowed. *Thread safety*: none; everything on the executor.
+class input_loop {
+  public:
+    /// `frame_max` limits the headers of --jsonl; see json_task_reader.
+    input_loop(asio::any_io_executor executor, const producer_options& options,
+               std::uint32_t frame_max, reporter& log, task_sink& sink);
+
+    /// Returns why the rest of the input cannot be read, if that ends the loop. Call it once.
+    asio::awaitable<std::optional<advice>> run();
+    void stop();
+
+    /// The number of tasks, if it is cheap to know or a progress bar needs it. Call it before
+    /// run().
+    std::optional<std::uint64_t> count_tasks() const;
+    bool is_stopped() const { return state_ == state::stopped; }
+    /// True if the sink has got all tasks.
+    bool is_finished() const { return state_ == state::finished; }
+    bool is_all_read() const { return is_finished() || is_stdin_read_; }
+    bool reads_pipe() const { return stdin_.has_value(); }
+    /// The last line that the sink has got whole. Each BODY or file counts as a line.
+    std::uint64_t last_line() const { return last_line_; }
+
+  private:
+    enum class state { reading, stopped, finished };
+
+    asio::awaitable<void> feed_listed_tasks();
+    asio::awaitable<void> feed_stdin();
+    asio::awaitable<void> feed_records(std::span<const record> records);
+    asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
+    input_task load_listed_task(std::uint64_t number, std::string& body) const;
+    input_task parse_record(const record& source);
+    bad_record make_refusal(const tracked_task& task, std::error_code why) const;
+
+    asio::any_io_executor executor_;
+    const producer_options& options_;
+    reporter& log_;
+    task_sink& sink_;
+    json_task_reader json_;
+    std::optional<status_flags_guard> stdin_flags_;
+    std::optional<asio::posix::stream_descriptor> stdin_;
+    state state_ = state::reading;
+    bool is_stdin_read_ = false; // to its end
+    std::uint64_t last_line_ = 0;
+    std::optional<advice> error_;
+};
+
+} // namespace taskwire::tools::producer
