@@ -146,7 +146,7 @@ TEST_CASE("a doubtful header is refused before any task, and --header-line settl
     };
     for (const auto& each : titles)
         check(each.first, each.second);
-    for (const char* note : {"a b\n", "a b,\n", "#a\n", "a:,b\n"}) {
+    for (const char* note : {"a b\n", "a,\n", "a b, c\n", "#a\n", "a:,b\n"}) {
         std::string notes;
         for (int count = 0; count < 31; ++count)
             notes += note;
@@ -154,6 +154,8 @@ TEST_CASE("a doubtful header is refused before any task, and --header-line settl
     }
     for (const char* lists : {"to\na@x;b@x;c@x\nd@x;e@x;f@x\n", "to\nann;bo;cy\ndi;ed;fay\n"}) {
         CHECK(read_csv(lists).tasks.starts_with("line 1: the header could be"));
+        CHECK(read_csv(lists, {.allows_ragged_rows = true}).tasks.starts_with("line 1: "));
+        CHECK(read_csv(lists, {.separator = ';'}).warnings.starts_with("line 2 is the header"));
         CHECK(read_csv(lists, {.header_line = 1}).tasks.starts_with(R"({"to":"a)"));
     }
 }
@@ -163,6 +165,7 @@ TEST_CASE("a row that may be a header is reported, and an ordinary gap is not") 
               .warnings.starts_with("line 3 becomes a task"));
     CHECK(read_csv("Report,Sales\nname,age\nAnn,3\nBo,4\n")
               .warnings.starts_with("line 2 becomes a task"));
+    CHECK(read_csv("Sales,,May\na,b,c\nx,y,z\n").warnings.starts_with("line 2 becomes a task"));
     CHECK(read_csv("name,age\nAnn,3\n\nBo,4\nCy,5\n").warnings.empty());
     CHECK(read_csv("name,town\n\nAnn,Leeds\n\nBo,Oslo\n").warnings.empty());
 }

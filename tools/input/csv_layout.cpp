@@ -209,6 +209,9 @@ class layout_finder {
     /// Refuses a header that could as well be a title.
     void check_header(const csv_sample& sample, std::span<const sample_row> table) {
         const sample_row& header = table.front();
+        const std::size_t index = sample.rows.size() - table.size();
+        if (index > 0 && !options_.separator && may_be_column_of_lists(sample, index))
+            return fail_between(sample.rows.front(), header);
         if (const sample_row* const rival = find_rival_header(table))
             return fail_between(header, *rival);
         const sample_row& full = sample.rows[find_first_full_row(sample)];
@@ -317,8 +320,7 @@ class layout_finder {
                 fmt::format("line {} is taken as the header, although it has a number; if it is a "
                             "task, give --no-header, and if it is a title, --header-line",
                             header.line));
-        } else if (table.size() > 2 && table[1].width() > 1 && !has_number(table[1]) &&
-                   stands_out(table.subspan(1))) {
+        } else if (may_have_second_header(table)) {
             layout_.warnings.push_back(describe_possible_header(table[1].line));
         }
     }

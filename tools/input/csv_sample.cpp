@@ -79,23 +79,6 @@ bool names_data(const sample_row& heading, std::span<const sample_row> rows, std
     return has_value;
 }
 
-/// The rows above `index` could be a title, or the start of a single column that has lists as
-/// values.
-bool may_be_column_of_lists(const csv_sample& sample, std::size_t index) {
-    const sample_row& first = sample.rows.front();
-    const sample_row& row = sample.rows[index];
-    if (first.cells.size() > 1 || row.follows_empty_row)
-        return false;
-    if (std::ranges::any_of(row.cells, is_address))
-        return true;
-    // A writer of CSV would have quoted a list with commas.
-    if (sample.separator != ';' && sample.separator != '|')
-        return false;
-    const bool is_title =
-        has_several_words(first) && (!is_name(first.cells.front()) || is_data(first.cells.front()));
-    return !is_title && !stands_out(std::span(sample.rows).subspan(index));
-}
-
 /// True if its numbers are four or more consecutive years, as in the header of a time series.
 bool lists_years(const sample_row& row) {
     int first = 0;
@@ -188,8 +171,7 @@ std::size_t find_header(const csv_sample& sample) {
         return has_title ? 1 : 0;
     }
     const std::size_t index = find_first_full_row(sample);
-    if (index == 0 || index + 1 == rows.size() || has_number(rows[index]) ||
-        may_be_column_of_lists(sample, index))
+    if (index == 0 || index + 1 == rows.size() || has_number(rows[index]))
         return 0;
     const sample_row& header = rows[index];
     const bool are_single_values = std::ranges::all_of(std::span(rows).first(index), has_one_value);
@@ -199,6 +181,21 @@ std::size_t find_header(const csv_sample& sample) {
     const bool has_evidence = !looks_like_header(rows[index + 1].cells) ||
                               (are_single_values && has_several_words(rows.front()));
     return has_evidence && looks_like_header(header.cells) ? index : 0;
+}
+
+bool may_be_column_of_lists(const csv_sample& sample, std::size_t index) {
+    const sample_row& first = sample.rows.front();
+    const sample_row& row = sample.rows[index];
+    if (first.cells.size() > 1 || row.follows_empty_row)
+        return false;
+    if (std::ranges::any_of(row.cells, is_address))
+        return true;
+    // A writer of CSV would have quoted a list with commas.
+    if (sample.separator != ';' && sample.separator != '|')
+        return false;
+    const bool is_title =
+        has_several_words(first) && (!is_name(first.cells.front()) || is_data(first.cells.front()));
+    return !is_title && !stands_out(std::span(sample.rows).subspan(index));
 }
 
 bool has_number(const sample_row& row) {
@@ -217,8 +214,11 @@ bool stands_out(std::span<const sample_row> rows) {
 }
 
 bool looks_like_notes(std::span<const sample_row> rows) {
-    const auto is_note = [&header = rows.front()](const sample_row& row) {
-        return row.cells.size() != header.cells.size() || row.cells.front().starts_with('#') ||
+    const std::size_t cell_count = rows.front().cells.size();
+    if (rows.back().width() > cell_count || (cell_count > 1 && rows.front().width() == 1))
+        return true;
+    const auto is_note = [cell_count](const sample_row& row) {
+        return row.cells.size() != cell_count || row.cells.front().starts_with('#') ||
                is_label_and_value(row) ||
                (has_several_words(row) && (row.width() == 1 || is_prose(row)));
     };
@@ -233,7 +233,8 @@ const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t
         if (row.width() <= width || !row.fault.empty() || (is_prose(row) && row.width() < 4))
             continue;
         const std::size_t count = ++counts[row.cells.size()];
-        if (count > 1 && 3 * count > 2 * remaining)
+        const bool has_header = row.follows_empty_row || looks_like_header(row.cells);
+        if (count > (has_header ? 1U : 4U) && 3 * count > 2 * remaining)
             found = &row;
     }
     return found;
@@ -251,6 +252,10 @@ const sample_row* find_rival_header(std::span<const sample_row> rows) {
         if (has_labels && (is_set_off || (is_label_and_value(rows[index - 1]) &&
                                           stands_out(rows.subspan(index)))))
             return &row;
+        const bool ends_prose = index > 1 && is_prose(first) && is_prose(rows[index - 1]) &&
+                                looks_like_header(row.cells);
+        if (ends_prose && stands_out(rows.subspan(index)))
+            return &row;
         const std::size_t rows_below = rows.size() - index - 1;
         if (!is_set_off || rows_below < std::clamp<std::size_t>(index, 2, 10))
             continue; // a few rows can agree by chance
@@ -261,6 +266,14 @@ const sample_row* find_rival_header(std::span<const sample_row> rows) {
                 return &row;
     }
     return nullptr;
+}
+
+bool may_have_second_header(std::span<const sample_row> rows) {
+    if (rows.size() < 3 || rows[1].width() < 2 || has_number(rows[1]))
+        return false;
+    const bool has_more_names = std::ranges::count_if(rows[1].cells, is_filled) >
+                                std::ranges::count_if(rows[0].cells, is_filled);
+    return (has_more_names && looks_like_header(rows[1].cells)) || stands_out(rows.subspan(1));
 }
 
 bool has_row_names(std::span<const sample_row> rows) {

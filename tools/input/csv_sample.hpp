@@ -46,6 +46,10 @@ std::size_t find_first_full_row(const csv_sample& sample);
 /// The index of the header. It is 0 unless the rows above it clearly are titles.
 std::size_t find_header(const csv_sample& sample);
 
+/// True if the title above the row at `index` could also head a single column whose values are
+/// lists.
+bool may_be_column_of_lists(const csv_sample& sample, std::size_t index);
+
 /// True if a cell is a number, a date or a time. A series of years does not count.
 bool has_number(const sample_row& row);
 
@@ -55,7 +59,7 @@ bool looks_like_header(std::span<const std::string> cells);
 /// True if the first row has a word in a column where all others have numbers, paths or addresses.
 bool stands_out(std::span<const sample_row> rows);
 
-/// True if the first row does not head a table, because many rows look like notes.
+/// True if the first row may not be a header, but the start of notes above a table.
 bool looks_like_notes(std::span<const sample_row> rows);
 
 /// The start of a table that has more than `width` columns and most of the remaining rows, or null.
@@ -63,6 +67,9 @@ const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t
 
 /// A later row that is more likely the header than the first row, or null.
 const sample_row* find_rival_header(std::span<const sample_row> rows);
+
+/// True if the second row looks like a header, too.
+bool may_have_second_header(std::span<const sample_row> rows);
 
 /// True if the rows start with a quoted name for which the header has no cell, as R writes them.
 bool has_row_names(std::span<const sample_row> rows);
