@@ -227,6 +227,7 @@ TEST_CASE("the error names the part and quotes nothing") {
 }
 
 TEST_CASE("a comma separates URIs, unless it is in a user name or password") {
+    using taskwire::split_uris;
     using list = std::vector<std::string_view>;
     CHECK(split_uris("amqp://a,b:c,d@h") == list{"amqp://a,b:c,d@h"});
     CHECK(split_uris("amqp://u:1,2@h,amqps://u:1,2@i/v") ==

@@ -97,8 +97,8 @@ void csv_scanner::take_text(char next) {
     const bool may_pad =
         dialect_.quoting == csv_quoting::detected && dialect_.separator.value_or('\t') != '\t';
     if (place_ == place::after_quote) {
-        row_.fault =
-            R"(text follows a closing quote; write "" for a quote inside a cell, or give --quoting off)";
+        row_.fault = R"(text follows a closing quote; write "" for a quote inside a cell, )"
+                     R"(or give --quoting off)";
         place_ = place::unquoted;
     } else if (place_ == place::cell_start) {
         place_ = next == ' ' && may_pad ? place::padding : place::unquoted;

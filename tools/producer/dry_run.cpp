@@ -25,13 +25,13 @@ namespace {
 constexpr std::size_t preview_chunk_size = std::size_t{64} * 1024;
 
 /// Prints the tasks that the producer would publish.
-class task_preview final : task_sink {
+class task_preview {
   public:
     task_preview(const producer_options& options, reporter& log)
         : options_(options),
           log_(log),
           messages_(defaults_of(options)),
-          input_(io_.get_executor(), options, 0, log, *this) {}
+          input_(io_.get_executor(), options, 0, log) {}
 
     int run() {
         asio::co_spawn(io_, show_input(), escalate);
@@ -52,7 +52,9 @@ class task_preview final : task_sink {
     }
 
     asio::awaitable<void> show_input() {
-        const std::optional<advice> error = co_await input_.run();
+        const task_sink sink{.take = [this](const input_task& task) { take(task); },
+                             .end_batch = [this] { flush(); }};
+        const std::optional<advice> error = co_await input_.run(sink);
         flush();
         end_.input_finished = input_.is_finished() || end_.output_failed;
         if (error) {
@@ -61,7 +63,7 @@ class task_preview final : task_sink {
         }
     }
 
-    void take(input_task& task) override {
+    void take(const input_task& task) {
         if (!task.refusal)
             return show(task.content);
         ++end_.counts.refused;
@@ -70,8 +72,6 @@ class task_preview final : task_sink {
         if (has_too_many_errors())
             input_.stop();
     }
-
-    void end_batch() override { flush(); }
 
     void show(const new_task& task) {
         ++end_.counts.confirmed;

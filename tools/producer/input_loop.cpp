@@ -22,14 +22,14 @@ constexpr std::size_t chunk_size = std::size_t{64} * 1024;
 } // namespace
 
 input_loop::input_loop(asio::any_io_executor executor, const producer_options& options,
-                       std::uint32_t frame_max, reporter& log, task_sink& sink)
+                       std::uint32_t frame_max, reporter& log)
     : executor_(std::move(executor)),
       options_(options),
       log_(log),
-      sink_(sink),
       json_(defaults_of(options), frame_max) {}
 
-asio::awaitable<std::optional<advice>> input_loop::run() {
+asio::awaitable<std::optional<advice>> input_loop::run(task_sink sink) {
+    sink_ = std::move(sink);
     if (options_.input == input_kind::standard_input)
         co_await feed_stdin();
     else
@@ -59,7 +59,7 @@ asio::awaitable<void> input_loop::feed_listed_tasks() {
             co_return;
         std::string body;
         input_task task = load_listed_task(last_line_ + 1, body);
-        if (!task.refusal && !sink_.has_room(task))
+        if (!task.refusal && sink_.has_room && !sink_.has_room(task))
             co_await sink_.await_room(task);
         if (is_stopped())
             co_return;
@@ -84,9 +84,11 @@ asio::awaitable<void> input_loop::feed_stdin() {
         is_stdin_read_ = more == more_input::none && !batch.fault;
         for (const std::string& each : batch.warnings)
             is_structured ? log_.important_warning(each) : log_.warning(each);
-        sink_.start_batch(batch);
+        if (sink_.start_batch)
+            sink_.start_batch(batch);
         co_await feed_records(batch.records);
-        sink_.end_batch();
+        if (sink_.end_batch)
+            sink_.end_batch();
         if (batch.fault && !error_) {
             error_ = advice{batch.fault->problem, batch.fault->remedy,
                             is_structured ? exit_code::data_error : exit_code::usage};
@@ -100,14 +102,14 @@ asio::awaitable<void> input_loop::feed_stdin() {
 asio::awaitable<void> input_loop::feed_records(std::span<const record> records) {
     for (const record& each : records) {
         input_task task = parse_record(each);
-        if (!sink_.has_room(task))
+        if (sink_.has_room && !sink_.has_room(task))
             co_await sink_.await_room(task);
-        if (is_stopped() && !sink_.keeps_unsent())
+        if (is_stopped() && !sink_.keeps_unsent)
             co_return;
         last_line_ = each.line - (each.ends ? 0 : 1);
         if (each.begins)
             sink_.take(task);
-        if (each.too_large)
+        if (each.too_large && sink_.take_piece)
             co_await sink_.take_piece(each);
     }
 }

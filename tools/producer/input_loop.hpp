@@ -12,6 +12,7 @@
 #include <asio/posix/stream_descriptor.hpp>
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -34,27 +35,22 @@ struct input_task {
     std::string* movable_body = nullptr; // if it does not: the storage of `content.body`
 };
 
-/// What an input_loop feeds: the producer, or a dry run.
-class task_sink {
-  public:
-    task_sink() = default;
-    task_sink(const task_sink&) = delete;
-    task_sink& operator=(const task_sink&) = delete;
-    virtual ~task_sink() = default;
+/// What an input_loop feeds: the producer, or a dry run. Only `take` is required.
+struct task_sink {
+    std::function<void(input_task&)> take;
+    /// Gets each piece of a record that is too large, after `take` has got its refusal.
+    std::function<asio::awaitable<void>(const record&)> take_piece = {};
+
+    /// `await_room` is called only if `has_room` is false, so that a task costs no coroutine.
+    std::function<bool(const input_task&)> has_room = {};
+    std::function<asio::awaitable<void>(const input_task&)> await_room = {};
 
     /// Before and after the tasks from one read of stdin.
-    virtual void start_batch(const record_batch& /*batch*/) {}
-    virtual void end_batch() {}
+    std::function<void(const record_batch&)> start_batch = {};
+    std::function<void()> end_batch = {};
 
-    /// await_room() is called only if has_room() is false, so that a task costs no coroutine.
-    virtual bool has_room(const input_task& /*task*/) const { return true; }
-    virtual asio::awaitable<void> await_room(const input_task& /*task*/) { co_return; }
-    virtual void take(input_task& task) = 0;
-    /// Gets each piece of a record that is too large, after take() has got its refusal.
-    virtual asio::awaitable<void> take_piece(const record& /*piece*/) { co_return; }
-
-    /// True if it still takes the tasks that have been read when the loop is stopped.
-    virtual bool keeps_unsent() const { return false; }
+    /// It still takes the tasks that have been read when the loop is stopped.
+    bool keeps_unsent = false;
 };
 
 /// Reads the tasks from the command line, from files or from stdin, and feeds them to a sink.
@@ -63,10 +59,10 @@ class input_loop {
   public:
     /// `frame_max` limits the headers of --jsonl; see json_task_reader.
     input_loop(asio::any_io_executor executor, const producer_options& options,
-               std::uint32_t frame_max, reporter& log, task_sink& sink);
+               std::uint32_t frame_max, reporter& log);
 
     /// Returns why the rest of the input cannot be read, if that ends the loop. Call it once.
-    asio::awaitable<std::optional<advice>> run();
+    asio::awaitable<std::optional<advice>> run(task_sink sink);
     void stop();
 
     /// The number of tasks, if it is cheap to know or a progress bar needs it. Call it before
@@ -94,7 +90,7 @@ class input_loop {
     asio::any_io_executor executor_;
     const producer_options& options_;
     reporter& log_;
-    task_sink& sink_;
+    task_sink sink_;
     json_task_reader json_;
     std::optional<status_flags_guard> stdin_flags_;
     std::optional<asio::posix::stream_descriptor> stdin_;

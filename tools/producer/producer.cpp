@@ -34,7 +34,7 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
       signals_(strand_),
       changed_(strand_),
       progress_(strand_, says),
-      input_(strand_, options, to.protocol.frame_max, says, *this),
+      input_(strand_, options, to.protocol.frame_max, says),
       ledger_(result_order_of(options),
               [this](const tracked_task& task, bool is_done) {
                   if (is_done && output_)
@@ -204,7 +204,13 @@ asio::awaitable<void> producer::publish_input() {
                                    ? ""
                                    : report_.render_progress(watch_.is_connected(), width);
                     });
-    const std::optional<advice> obstacle = co_await input_.run();
+    const task_sink sink{.take = [this](input_task& task) { take(task); },
+                         .take_piece = [this](const record& piece) { return take_piece(piece); },
+                         .has_room = [this](const input_task& task) { return has_room(task); },
+                         .await_room = [this](const input_task& task) { return await_room(task); },
+                         .start_batch = [this](const record_batch& batch) { rejects_.hold(batch); },
+                         .keeps_unsent = rejects_.keeps_unsent()};
+    const std::optional<advice> obstacle = co_await input_.run(sink);
     if (obstacle)
         report_.fail(*obstacle);
 }

@@ -32,7 +32,7 @@ namespace taskwire::tools::producer {
 /// One run of taskwire-producer: publishes the tasks of its input loop within a window, and gives
 /// the outcome of each to the ledger. Outcomes come back as callbacks, so that a task costs no
 /// coroutine. Everything runs on one thread. *Lifetimes*: its arguments must outlive it.
-class producer final : task_sink {
+class producer {
   public:
     producer(asio::io_context& io, const producer_options& options, const connect_options& to,
              reporter& says);
@@ -65,12 +65,10 @@ class producer final : task_sink {
     int finish();
 
     // producer_tasks.cpp: the course of a task
-    void start_batch(const record_batch& batch) override { rejects_.hold(batch); }
-    bool keeps_unsent() const override { return rejects_.keeps_unsent(); }
-    bool has_room(const input_task& task) const override;
-    asio::awaitable<void> await_room(const input_task& task) override;
-    void take(input_task& task) override;
-    asio::awaitable<void> take_piece(const record& piece) override;
+    bool has_room(const input_task& task) const;
+    asio::awaitable<void> await_room(const input_task& task);
+    void take(input_task& task);
+    asio::awaitable<void> take_piece(const record& piece);
     bool is_full(std::size_t size) const;
     bool lacks_delay_queue(const task_overrides* task) const;
     asio::awaitable<void> add_delay_queues(const task_overrides* task);

@@ -53,9 +53,10 @@ void warn_of_body_in_shell_line(worker_options& options) {
     const std::string& placeholder = options.body_placeholder;
     if (!placeholder.empty() &&
         shell_line_in(options.command).find(placeholder) != std::string::npos)
-        options.shared.warnings.push_back(fmt::format(
-            R"('{0}' is part of a shell line, so a task can inject code there; write sh -c 'LINE' sh {0} and use "$1")",
-            placeholder));
+        options.shared.warnings.push_back(
+            fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
+                        R"(write sh -c 'LINE' sh {0} and use "$1")",
+                        placeholder));
 }
 
 /// It is only a warning, because such arguments may be meant literally.
