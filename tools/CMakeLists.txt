@@ -74,8 +74,8 @@ taskwire_add_room(console
         text_table.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(cli
-    SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp mistakes.cpp
-        nearest_name.cpp option.cpp option_sources.cpp option_value.cpp program.cpp
+    SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp log_record.cpp
+        mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp program.cpp
         shared_options.cpp shell_word.cpp text_file.cpp
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
@@ -128,6 +128,10 @@ taskwire_add_room(worker
         services/retry_monitor.cpp services/roll_call_responder.cpp services/waiting_tasks.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
+taskwire_add_room(schedule
+    SOURCES crontab.cpp driver.cpp history.cpp options.cpp planner.cpp recurrence.cpp run.cpp
+        run_log.cpp turn.cpp zone.cpp
+    USES taskwire_tools_broker taskwire_tools_health)
 taskwire_add_room(check
     SOURCES help_text.cpp run.cpp
     USES taskwire_tools_cli taskwire_tools_health)
@@ -149,7 +153,7 @@ taskwire_add_room(bench
 taskwire_add_room(program
     SOURCES overview.cpp subcommands.cpp
     USES taskwire_tools_producer taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology
-        taskwire_tools_admin taskwire_tools_check taskwire_tools_bench)
+        taskwire_tools_admin taskwire_tools_check taskwire_tools_bench taskwire_tools_schedule)
 
 # Under these names the program runs one subcommand.
 set(link_names taskwire-producer taskwire-worker taskwire-bench)

@@ -178,8 +178,9 @@ TEST_CASE("sections of other programs are left out, with a warning") {
     const shared_options options = parse({"--config", config.path()});
     CHECK(options.color == color_choice::never);
     REQUIRE(options.warnings.size() == 1);
-    CHECK(options.warnings[0] == config.path() + ":1: ignoring this section; the valid ones "
-                                                 "are [producer], [worker] and [bench]");
+    CHECK(options.warnings[0] == config.path() +
+                                     ":1: ignoring this section; the valid ones "
+                                     "are [producer], [worker], [schedule] and [bench]");
 }
 
 TEST_CASE("a configuration file that is wrong says where, and shows no URL") {

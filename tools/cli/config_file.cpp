@@ -14,7 +14,7 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::array<std::string_view, 3> sections{"producer", "worker", "bench"};
+constexpr std::array<std::string_view, 4> sections{"producer", "worker", "schedule", "bench"};
 
 bool is_comment(std::string_view text) {
     return text.starts_with('#') || text.starts_with(';');
@@ -99,7 +99,7 @@ std::vector<config_entry> read_config_file(const std::string& path, std::string_
             here = read_section(text);
             if (here.empty())
                 warnings.push_back(fmt::format("{}: ignoring this section; the valid ones are "
-                                               "[producer], [worker] and [bench]",
+                                               "[producer], [worker], [schedule] and [bench]",
                                                place));
         } else if (here == section)
             result.push_back(read_entry(text, place));

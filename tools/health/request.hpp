@@ -15,6 +15,11 @@ struct request {
     int refusal = 0;              // the status that answers it; 0: none
     std::string_view method = {}; // GET, HEAD or OPTIONS
     std::string_view path = {};   // without the query
+
+    /// HAProxy's default check, `OPTIONS /`, means /ready.
+    constexpr std::string_view endpoint() const {
+        return method == "OPTIONS" && path == "/" ? "/ready" : path;
+    }
 };
 
 /// Returns the path of a request target in origin form, `/ready?a`, or in absolute form,

@@ -65,6 +65,11 @@ struct server::visit {
     std::string answer;
 };
 
+std::string explain_listen_error(const address& where, const std::system_error& why) {
+    return fmt::format("--health: cannot listen on {}: {}; give another address", where.text(),
+                       why.code().message());
+}
+
 server::server(const asio::any_io_executor& executor, const address& where, responder respond)
     : acceptor_(executor), pause_(executor), respond_(std::move(respond)), path_(where.path) {
     const any_stream::endpoint endpoint = endpoint_of(where, executor);

@@ -20,6 +20,9 @@ struct response {
     std::string text = {};
 };
 
+/// The message for an error of the server's constructor.
+std::string explain_listen_error(const address& where, const std::system_error& why);
+
 /// The least HTTP server that answers a probe: one request a connection, plain text. It runs on the
 /// worker's event loop, so an answer proves that this turns.
 /// *Lifetimes*: it must outlive the run of its event loop.

@@ -17,6 +17,7 @@ constexpr std::string_view task_names[] = {
     "TASK_PRIORITY",     "TASK_TIMESTAMP",      "TASK_BODY_SIZE",
     "TASK_SLOT",         "TASK_TIMEOUT",        "TASK_PREV_ERROR",
     "TASK_BATCH_SIZE",   "TASK_METADATA",       "TASK_METADATA_FILE",
+    "TASK_SCHEDULED_AT",
 };
 
 std::string_view name_of(std::string_view variable) {

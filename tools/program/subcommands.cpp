@@ -8,6 +8,8 @@
 #include <failed/run.hpp>
 #include <producer/options.hpp>
 #include <producer/run.hpp>
+#include <schedule/options.hpp>
+#include <schedule/run.hpp>
 #include <topology/options.hpp>
 #include <topology/run.hpp>
 #include <worker/options/options.hpp>
@@ -22,6 +24,7 @@ std::span<const subcommand> subcommands() {
     static constexpr std::array all{
         subcommand{"producer", producer::run, producer::manual_table, "taskwire-producer"},
         subcommand{"worker", worker::run, worker::manual_table, "taskwire-worker"},
+        subcommand{"schedule", schedule::run, schedule::manual_table},
         subcommand{"status", admin::run_status, admin::status_table},
         subcommand{"top", admin::run_top, admin::top_table},
         subcommand{"wait", admin::run_wait, admin::wait_table},

@@ -21,6 +21,12 @@ inline constexpr std::string_view bcc_header = "BCC";
 inline constexpr std::string_view trace_parent_header = "traceparent";
 inline constexpr std::string_view trace_state_header = "tracestate";
 
+// Set by `schedule`.
+
+/// The time of the run, as in 2027-03-28T01:00:00Z. It lacks the prefix, so that workers of every
+/// release pass it to their commands like a user's header.
+inline constexpr std::string_view scheduled_at_header = "scheduled-at";
+
 // Set on a delayed task.
 
 /// The earliest start time. *Units*: milliseconds since 1970.

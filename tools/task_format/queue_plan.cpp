@@ -118,6 +118,19 @@ std::vector<planned_queue> plan_retry_queues(const std::string& queue,
     return result;
 }
 
+std::string schedule_queue_of(const std::string& queue) {
+    return queue + ".schedule";
+}
+
+planned_queue plan_schedule_queue(const std::string& queue, const broker_version& on) {
+    table arguments;
+    arguments.append("x-queue-type", "quorum");
+    arguments.append("x-single-active-consumer", true);
+    if (on >= knows_no_delivery_limit)
+        arguments.append("x-delivery-limit", -1);
+    return {schedule_queue_of(queue), std::move(arguments)};
+}
+
 planned_queue plan_reply_queue(const std::string& queue, const std::string& id) {
     constexpr std::chrono::milliseconds unused_time_max = std::chrono::hours{24};
     const std::string suffix = ".reply." + id;

@@ -86,6 +86,12 @@ planned_queue plan_lease(const std::string& queue, const std::string& id,
 /// True if `name` is the name of a lease queue of `queue`.
 bool is_lease_of(const std::string& queue, std::string_view name);
 
+/// `mails` -> `mails.schedule`
+std::string schedule_queue_of(const std::string& queue);
+
+/// The queue in which the schedulers of `queue` keep their state. It serves one consumer at a time.
+planned_queue plan_schedule_queue(const std::string& queue, const broker_version& on);
+
 /// `QUEUE.reply.<id>`, for one run of a producer; `queue` is "" if it publishes to an exchange. The
 /// broker deletes it after a day without a consumer. It is a classic queue, because each new name
 /// of a quorum queue takes memory until the broker restarts.

@@ -1,5 +1,7 @@
 #include <units/time_zone.hpp>
 
+#include <strings.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -46,7 +48,34 @@ bool is_zone_rule(std::string_view text) {
     return text.find_first_of("0123456789") == 0;
 }
 
+bool is_same_zone_name(std::string_view left, std::string_view right) {
+    return left.size() == right.size() &&
+           ::strncasecmp(left.data(), right.data(), left.size()) == 0;
+}
+
+/// The spelling that `name` has in a folder of the database, or "".
+std::string find_in_zone_folder(const std::filesystem::path& folder, std::string_view name) {
+    std::error_code unreadable;
+    for (const auto& file : std::filesystem::directory_iterator(path_of_zone(folder), unreadable))
+        if (is_same_zone_name(file.path().filename().native(), name))
+            return file.path().filename();
+    return {};
+}
+
 } // namespace
+
+std::string find_time_zone(std::string_view name) {
+    if (is_same_zone_name(name, "UTC") || is_same_zone_name(name, "Etc/UTC"))
+        return "UTC";
+    std::filesystem::path found;
+    for (const auto& part : std::filesystem::path(name)) {
+        const std::string spelling = find_in_zone_folder(found, part.native());
+        if (spelling.empty())
+            return {};
+        found /= spelling;
+    }
+    return is_zone_file(path_of_zone(found)) ? found.string() : "";
+}
 
 std::string missing_time_zone() {
     const char* const variable = std::getenv("TZ");

@@ -1,47 +1,7 @@
 #include <worker/report/event_json.hpp>
 
-#include <fmt/chrono.h>
-#include <nlohmann/json.hpp>
-
-#include <chrono>
-#include <ctime>
-
 namespace taskwire::tools::worker {
 namespace {
-
-/// RFC 3339, in UTC.
-std::string time_stamp() {
-    const auto now = std::chrono::system_clock::now();
-    const std::time_t seconds = std::chrono::system_clock::to_time_t(now);
-    return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds),
-                       now.time_since_epoch() / std::chrono::milliseconds{1} % 1000);
-}
-
-class log_record {
-  public:
-    log_record(std::string_view level, std::string_view event) {
-        text("time", time_stamp()).text("level", level).text("event", event);
-    }
-
-    /// Leaves out what is empty.
-    log_record& text(const char* name, std::string_view value) {
-        if (!value.empty())
-            fields_[name] = value;
-        return *this;
-    }
-    log_record& number(const char* name, auto value, bool is_known) {
-        if (is_known)
-            fields_[name] = value;
-        return *this;
-    }
-    /// In ASCII: nothing in it can drive a terminal.
-    std::string line() const {
-        return fields_.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
-    }
-
-  private:
-    nlohmann::ordered_json fields_;
-};
 
 std::string_view name_of(scheduling::event_kind kind) {
     using enum scheduling::event_kind;
@@ -136,10 +96,6 @@ std::string_view name_of(event_level level, int verbosity) {
 }
 
 } // namespace
-
-std::string message_json(std::string_view level, std::string_view text, std::string_view remedy) {
-    return log_record(level, "message").text("message", text).text("remedy", remedy).line();
-}
 
 std::string event_json(const scheduling::task_event& what, const event_line& line,
                        std::string_view queue, int verbosity) {

@@ -49,8 +49,7 @@ monitor::monitor(const service_context& context, const queue_sampler& samples)
             server_.emplace(context.executor, *where,
                             [this](const auto& asked) { return respond(asked); });
         } catch (const std::system_error& fault) {
-            throw usage_error(fmt::format("--health: cannot listen on {}: {}; give another address",
-                                          where->text(), fault.code().message()),
+            throw usage_error(health::explain_listen_error(*where, fault),
                               exit_code::configuration);
         }
     }
@@ -237,8 +236,7 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
 }
 
 health::response monitor::respond(const health::request& asked) const {
-    const bool is_default_check = asked.method == "OPTIONS" && asked.path == "/"; // of HAProxy
-    const std::string_view path = is_default_check ? "/ready" : asked.path;
+    const std::string_view path = asked.endpoint();
     if (path == "/live" || path == "/ready") {
         const std::string problem = path == "/live" ? why_not_live() : why_not_ready();
         return {problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n"};

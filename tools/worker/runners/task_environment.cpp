@@ -134,6 +134,9 @@ void add_headers(variable_list& list, const task_info& task,
         if (!is_ascii(each.name) || claims.at(each.variable).is_shared)
             list.add(hex_variable(each.name), each.value);
     add_trace_variables(list, headers);
+    const auto scheduled = std::ranges::find(headers, scheduled_at_header, &scalar_header::name);
+    if (scheduled != headers.end())
+        list.add("TASK_SCHEDULED_AT", scheduled->value);
 }
 
 } // namespace

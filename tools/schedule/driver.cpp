@@ -1,0 +1,323 @@
+#include <schedule/driver.hpp>
+
+#include <cli/usage_error.hpp>
+#include <io/escalate.hpp>
+#include <task_format/queue_plan.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+
+namespace taskwire::tools::schedule {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t turn_count_max = 16; // each has two channels
+constexpr std::chrono::seconds backoff_max{8};
+constexpr std::chrono::seconds stop_time_max{5};
+
+} // namespace
+
+instant current_time() {
+    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
+
+driver::driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
+               reporter& log)
+    : io_(io),
+      options_(options),
+      to_(to),
+      log_(log),
+      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
+      watch_(strand_, log, make_advice_context(log.tool(), to, {}),
+             options.shared.reconnect.value_or(reconnect_choice{})),
+      run_log_(log, options.logs_json),
+      timer_(strand_),
+      stop_signals_(strand_),
+      reload_signal_(strand_) {
+    if (const auto& address = options.health_address) {
+        try {
+            health_.emplace(strand_, *address, std::bind_front(&driver::respond, this));
+        } catch (const std::system_error& why) {
+            throw usage_error(health::explain_listen_error(*address, why),
+                              exit_code::configuration);
+        }
+    }
+}
+
+int driver::run() {
+    const bool reloads = !options_.file.empty();
+    if (reloads)
+        std::signal(SIGHUP, SIG_IGN); // so that it does not become a stop signal
+    stop_signals_.start([this](int) { stop(); });
+    if (reloads) {
+        reload_signal_.add(SIGHUP);
+        await_reload();
+    }
+    load(options_.entries, true);
+    advance();
+    asio::co_spawn(strand_, connect(),
+                   asio::bind_cancellation_slot(abort_connect_.slot(), escalate));
+    io_.run();
+    return to_int(status_);
+}
+
+// --- the entries
+
+void driver::load(const std::vector<entry>& entries, bool is_start) {
+    const instant now = current_time();
+    std::map<std::string, std::vector<entry>> by_queue;
+    for (const entry& each : entries) {
+        by_queue[each.queue].push_back(each);
+        if (const auto [added, is_new] = lanes_.try_emplace(each.queue, options_.catch_up); is_new)
+            added->second.is_starting = is_start;
+    }
+    for (auto& [queue, work] : lanes_)
+        work.runs.set_entries(by_queue[queue], now, is_start);
+    run_log_.on_loaded(entries, now);
+}
+
+void driver::await_reload() {
+    reload_signal_.async_wait([this](std::error_code cancelled, int) {
+        if (cancelled || stop_deadline_)
+            return;
+        try {
+            std::vector<std::string> warnings;
+            const std::vector<entry> entries = read_entries(options_, warnings);
+            log_.info("reloaded " + options_.file);
+            for (const std::string& each : warnings)
+                log_.warning(each);
+            load(entries, false);
+        } catch (const usage_error& mistake) {
+            log_.error(mistake.what(), "the old entries keep running; fix the file and reload it");
+        }
+        await_reload();
+        advance();
+    });
+}
+
+// --- the connection
+
+asio::awaitable<void> driver::connect() {
+    client_options settings;
+    settings.connect = to_;
+    settings.connect.on_blocked = [this](bool is_blocked, std::string_view reason) {
+        const std::string text = describe_blocked(is_blocked, reason);
+        log_.warning(text);
+        alarm_ = is_blocked ? text : "";
+    };
+    settings.recovery.reconnect_for =
+        options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
+    settings.on_event = std::bind_front(&driver::on_connection_event, this);
+    const advice_context context = make_advice_context(log_.tool(), to_, {});
+    try {
+        const client opened = co_await client::open(strand_, settings);
+        if (stop_deadline_)
+            co_return;
+        broker_ = opened;
+        watch_.on_opened();
+        on_connected();
+        const close_reason why = co_await broker_.wait_closed();
+        watch_.on_ended();
+        fail(advise(why, context));
+    } catch (const error& why) {
+        fail(advise(why, context));
+    } catch (const std::system_error&) {
+        if (!stop_deadline_)
+            throw;
+    }
+}
+
+void driver::on_connection_event(const any_client_event& event) {
+    watch_.on_event(event);
+    if (std::holds_alternative<client_event::recovered>(event))
+        on_connected();
+    if (std::holds_alternative<client_event::lost>(event)) {
+        alarm_.clear();
+        for (auto& [queue, work] : lanes_)
+            if (work.active)
+                work.active->revoke();
+    }
+}
+
+void driver::on_connected() {
+    for (auto& [queue, work] : lanes_)
+        work.runs.on_connected(current_time());
+    advance();
+}
+
+// --- turns
+
+/// Runs after each event, and at each full second: a longer sleep would miss a step of the clock.
+void driver::advance() {
+    if (is_closed_)
+        return;
+    std::erase_if(lanes_, [](const auto& each) {
+        return each.second.runs.is_empty() && !each.second.active;
+    });
+    const auto into_second = std::chrono::system_clock::now().time_since_epoch() % 1s;
+    timer_.ring_by(clock::now() + std::min<clock::duration>(1s - into_second, manager_.interval()),
+                   [this] { advance(); });
+
+    const std::string problem = obstacle();
+    if (phase_ == health::service_phase::starting && problem != "starting")
+        phase_ = health::service_phase::ready; // an outage must not delay the boot
+    if (manager_)
+        manager_.report(phase_, problem.empty() ? "ready" : printable(problem), false);
+
+    if (stop_deadline_)
+        close();
+    else if (watch_.is_connected() && alarm_.empty())
+        start_turns();
+}
+
+void driver::start_turns() {
+    const instant now = current_time();
+    std::multimap<clock::time_point, std::string> waiting; // the longest wait comes first
+    for (const auto& [queue, work] : lanes_)
+        if (!work.active && work.not_before <= clock::now() && work.runs.needs_turn(now))
+            waiting.emplace(work.not_before, queue);
+    for (const auto& [since, queue] : waiting) {
+        if (turn_count_ == turn_count_max)
+            break;
+        ++turn_count_;
+        lane& work = lanes_.at(queue);
+        work.active = std::make_unique<turn>(broker_, queue);
+        asio::co_spawn(strand_, run_turn(queue, work), escalate);
+    }
+}
+
+asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
+    std::optional<advice> problem;
+    try {
+        problem = co_await publish_due_runs(work);
+    } catch (const turn_error& failed) {
+        problem = failed.why;
+    } catch (const usage_error& mistake) {
+        problem = {mistake.what(), {}, exit_code::configuration};
+    } catch (const error& why) {
+        problem = advise(why, make_advice_context(log_.tool(), to_, schedule_queue_of(queue)));
+    }
+    work.not_before = clock::now();
+    if (!problem) {
+        work.is_starting = false;
+        work.backoff = 0s;
+        if (!std::exchange(work.problem, {}).empty())
+            log_.info(fmt::format("scheduling for queue '{}' has resumed", queue));
+    } else if (!work.active->is_revoked() && !stop_deadline_) {
+        on_turn_failed(work, *problem);
+    }
+    work.active.reset();
+    --turn_count_;
+    timer_.ring_by(clock::now(), [this] { advance(); });
+}
+
+asio::awaitable<std::optional<advice>> driver::publish_due_runs(lane& work) {
+    if (!work.is_prepared)
+        co_await work.active->prepare_queues(options_.shared);
+    work.is_prepared = true;
+    history shared = co_await work.active->acquire();
+    if (stop_deadline_)
+        co_return std::nullopt;
+    turn_plan plan = work.runs.plan(shared, current_time());
+    std::optional<advice> problem = co_await work.active->publish(plan);
+    run_log_.on_published(plan);
+    work.runs.record(plan, shared);
+    co_await work.active->release(shared);
+    work.runs.commit(plan);
+    co_return problem;
+}
+
+void driver::on_turn_failed(lane& work, const advice& why) {
+    if (work.is_starting &&
+        (why.code == exit_code::configuration || why.code == exit_code::no_permission))
+        return fail(why);
+    work.is_prepared = false;
+    work.not_before += work.backoff;
+    // The first failure is retried at once and in silence: the connection may be about to end, or
+    // the state queue may only need to be declared again.
+    if (work.backoff > 0s && std::exchange(work.problem, why.problem) != why.problem)
+        log_.error(why.problem + "; trying again", why.remedy);
+    work.backoff = std::clamp(2 * work.backoff, 1s, backoff_max);
+}
+
+// --- the end
+
+void driver::fail(const advice& why) {
+    if (stop_deadline_)
+        return;
+    log_.error(why.problem, why.remedy);
+    status_ = why.code;
+    stop();
+}
+
+void driver::stop() {
+    stop_deadline_ = clock::now() + stop_time_max;
+    phase_ = health::service_phase::stopping;
+    stop_signals_.stop();
+    stop_signals_.release();
+    advance();
+}
+
+/// Does nothing yet while a turn has runs to record, and time to do so.
+void driver::close() {
+    const bool is_recording = std::ranges::any_of(lanes_, [](const auto& each) {
+        return each.second.active && each.second.active->has_unrecorded_runs();
+    });
+    if (is_recording && clock::now() < stop_deadline_)
+        return;
+    if (is_recording && status_ == exit_code::ok) {
+        log_.warning("stopping before the broker has confirmed all runs; they may be repeated");
+        status_ = exit_code::temporary;
+    }
+    is_closed_ = true;
+    timer_.stop();
+    reload_signal_.cancel();
+    if (health_)
+        health_->stop();
+    if (broker_)
+        broker_.close(asio::detached); // ends the turns that still wait
+    else
+        abort_connect_.emit(asio::cancellation_type::terminal);
+    log_.line().detach();
+}
+
+// --- health
+
+std::string driver::obstacle() const {
+    if (stop_deadline_)
+        return "stopping";
+    if (watch_.is_in_outage())
+        return "not connected to the broker";
+    if (!alarm_.empty())
+        return alarm_;
+    bool is_starting = !watch_.is_connected();
+    for (const auto& [queue, work] : lanes_) {
+        if (!work.problem.empty())
+            return work.problem;
+        is_starting = is_starting || work.is_starting;
+    }
+    return is_starting ? "starting" : "";
+}
+
+health::response driver::respond(const health::request& request) const {
+    const std::string problem = obstacle();
+    const std::string_view path = request.endpoint();
+    if (path == "/metrics")
+        return {200, run_log_.metrics(watch_.is_connected(), problem.empty())};
+    if (path != "/live" && path != "/ready")
+        return {404, "not found; use /live, /ready or /metrics\n"};
+    if (path == "/ready" && !problem.empty())
+        return {503, printable(problem) + "\n"};
+    return {200, "ok\n"};
+}
+
+} // namespace taskwire::tools::schedule

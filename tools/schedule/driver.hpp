@@ -1,0 +1,90 @@
+#pragma once
+
+#include <broker/connection_watch.hpp>
+#include <health/server.hpp>
+#include <health/service_manager.hpp>
+#include <io/alarm_clock.hpp>
+#include <io/end_signals.hpp>
+#include <schedule/options.hpp>
+#include <schedule/run_log.hpp>
+#include <schedule/turn.hpp>
+
+#include <asio/cancellation_signal.hpp>
+#include <asio/io_context.hpp>
+
+namespace taskwire::tools::schedule {
+
+instant current_time();
+
+/// The running scheduler. It takes a turn for each queue whose planner asks for one. A turn that
+/// fails is tried again, and does not hold up the other queues.
+/// *Lifetimes*: the arguments are borrowed. *Thread safety*: none; everything on the strand.
+class driver {
+  public:
+    driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
+           reporter& log);
+
+    /// Returns the exit status.
+    int run();
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    /// The work for one queue.
+    struct lane {
+        explicit lane(std::size_t catch_up) : runs(catch_up) {}
+
+        planner runs;
+        std::unique_ptr<turn> active;
+        clock::time_point not_before = {};
+        std::chrono::seconds backoff{0};
+        std::string problem;      // of the last turn
+        bool is_prepared = false; // its queues are known to exist
+        bool is_starting = false; // a mistake in the set-up still ends the program
+    };
+
+    void load(const std::vector<entry>& entries, bool is_start);
+    void await_reload();
+
+    asio::awaitable<void> connect();
+    void on_connection_event(const any_client_event& event);
+    void on_connected();
+
+    void advance();
+    void start_turns();
+    asio::awaitable<void> run_turn(std::string queue, lane& work);
+    asio::awaitable<std::optional<advice>> publish_due_runs(lane& work);
+    void on_turn_failed(lane& work, const advice& why);
+
+    void fail(const advice& why);
+    void stop();
+    void close();
+
+    /// Why /ready fails; "" if it does not.
+    std::string obstacle() const;
+    health::response respond(const health::request& request) const;
+
+    asio::io_context& io_;
+    const schedule_options& options_;
+    const connect_options& to_;
+    reporter& log_;
+    strand strand_;
+    connection_watch watch_;
+    run_log run_log_;
+    client broker_;
+    std::map<std::string, lane> lanes_; // by queue
+    std::size_t turn_count_ = 0;
+    std::string alarm_; // why the broker blocks publishers; "" if it does not
+    alarm_clock timer_;
+    end_signals stop_signals_;
+    asio::signal_set reload_signal_;
+    asio::cancellation_signal abort_connect_;
+    std::optional<health::server> health_;
+    health::service_manager manager_;
+    health::service_phase phase_ = health::service_phase::starting;
+    std::optional<clock::time_point> stop_deadline_;
+    bool is_closed_ = false;
+    exit_code status_ = exit_code::ok;
+};
+
+} // namespace taskwire::tools::schedule

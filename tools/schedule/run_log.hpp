@@ -1,0 +1,31 @@
+#pragma once
+
+#include <console/reporter.hpp>
+#include <schedule/planner.hpp>
+
+namespace taskwire::tools::schedule {
+
+/// Reports what this scheduler has published and skipped, in the log and as metrics.
+/// *Lifetimes*: the reporter is borrowed.
+class run_log {
+  public:
+    run_log(reporter& log, bool is_json) : log_(log), is_json_(is_json) {}
+
+    void on_loaded(const std::vector<entry>& entries, instant now);
+    void on_published(const turn_plan& turn);
+
+    /// In the text format of Prometheus.
+    std::string metrics(bool is_connected, bool is_ready) const;
+
+  private:
+    void log_run(const entry& source, instant time);
+    void log_skipped(const entry& source, const skipped_runs& runs);
+
+    reporter& log_;
+    bool is_json_;
+    std::size_t entry_count_ = 0;
+    std::uint64_t published_count_ = 0;
+    std::uint64_t skipped_count_ = 0;
+};
+
+} // namespace taskwire::tools::schedule

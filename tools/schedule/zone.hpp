@@ -1,0 +1,38 @@
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools::schedule {
+
+using instant = std::chrono::sys_seconds;
+
+/// 2027-03-28T01:00:00Z
+std::string format_utc(instant time);
+
+/// A zone of the tz database; UTC by default, which needs no database.
+/// *Thread safety*: none. The C library has one zone at a time, which it takes from $TZ. Call
+/// select() before any thread starts: from then on the variable is only replaced, never added.
+class zone {
+  public:
+    /// Ignores letter case. *Errors*: throws usage_error if the zone is not installed.
+    static zone named(std::string_view name);
+
+    const std::string& name() const { return name_; }
+    /// Makes this the local time of the process.
+    void select() const;
+
+    /// Local time minus UTC.
+    std::chrono::seconds offset_at(instant time) const;
+    /// The first clock change in (after, until].
+    std::optional<instant> first_change(instant after, instant until) const;
+    /// 2027-03-28T03:00:00+02:00 Sun
+    std::string format(instant time) const;
+
+  private:
+    std::string name_ = "UTC";
+};
+
+} // namespace taskwire::tools::schedule
