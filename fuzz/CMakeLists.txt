@@ -13,8 +13,12 @@ set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decode
     input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp input/csv_scanner.cpp
     input/input_reader.cpp input/json_path.cpp input/json_record_reader.cpp input/records.cpp)
 list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
+set(crontab_parser cli/option_value.cpp encoding/text.cpp schedule/crontab.cpp schedule/history.cpp
+    schedule/recurrence.cpp schedule/zone.cpp task_format/message_id.cpp task_format/queue_plan.cpp
+    units/duration.cpp units/number.cpp units/time_zone.cpp)
+list(TRANSFORM crontab_parser PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 
-foreach(name IN ITEMS table method frame_stream connection session uri http answer records)
+foreach(name IN ITEMS table method frame_stream connection session uri http answer records crontab)
     set(sources ${name}.cpp)
     if(name STREQUAL "uri")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
@@ -40,6 +44,15 @@ foreach(name IN ITEMS table method frame_stream connection session uri http answ
         target_link_libraries(${target} PRIVATE taskwire_tools_input)
     elseif(name STREQUAL "records")
         target_compile_definitions(${target} PRIVATE FMT_HEADER_ONLY)
+    endif()
+    if(name STREQUAL "crontab" AND TARGET taskwire_tools_schedule)
+        target_link_libraries(${target} PRIVATE taskwire_tools_schedule)
+    elseif(name STREQUAL "crontab")
+        find_package(OpenSSL REQUIRED)
+        target_sources(${target} PRIVATE ${crontab_parser})
+        target_link_libraries(${target} PRIVATE OpenSSL::Crypto)
+        target_compile_definitions(${target} PRIVATE FMT_HEADER_ONLY)
+        set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     endif()
     target_include_directories(${target} PRIVATE
         ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)

@@ -5,7 +5,7 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/fuzz
 build=$root/build/fuzz
-targets=(table method frame_stream connection session uri http answer records)
+targets=(table method frame_stream connection session uri http answer records crontab)
 . "$root/tests/support/steps.sh"
 # ASan keeps freed blocks to catch their use; without a limit they would be most of the memory.
 export ASAN_OPTIONS=quarantine_size_mb=4:malloc_context_size=10
@@ -16,7 +16,8 @@ usage: fuzz/run.sh [TARGET|all] [SECONDS]    fuzzes; 15 s, or 600 s with TASKWIR
        fuzz/run.sh --save [TARGET|all]       minimises what was found into fuzz/corpus
        fuzz/run.sh --coverage [TARGET|all]   how much of the code under test the corpus reaches
 
-Targets: table method frame_stream connection session uri http answer records. `all` runs two at once.
+Targets: table method frame_stream connection session uri http answer records crontab.
+`all` runs two at once.
 New inputs stay in build/fuzz/corpus/TARGET for the next run; a crash is kept in build/fuzz/crashes and fails.
 END
 }
@@ -91,6 +92,7 @@ coverage() { # coverage TARGET
     if [[ $1 == http ]]; then judged=("$root/tools/health/request.hpp"); fi
     if [[ $1 == answer ]]; then judged=("$root/tools/process/answer_scanner.cpp"); fi
     if [[ $1 == records ]]; then judged=("$root/tools/input"); fi
+    if [[ $1 == crontab ]]; then judged=("$root/tools/schedule"); fi
     gather "$1"
     LLVM_PROFILE_FILE=$build/$1.profraw quietly "$build/$1.log" \
         "$build/fuzz/fuzz_$1" -runs=0 "$build/corpus/$1"

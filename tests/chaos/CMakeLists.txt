@@ -52,6 +52,8 @@ taskwire_add_test(chaos.results extra GROUP chaos ${own_broker}
 taskwire_add_test(chaos.moves extra GROUP chaos ${own_broker}
     ${here}/moves.py ${taskwire} ${broker_sh}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+taskwire_add_test(chaos.schedules extra GROUP chaos ${own_broker}
+    ${here}/schedules.py ${taskwire} ${broker_sh} faults)
 taskwire_add_test(chaos.delays extra EVERY_VERSION_IF_LONG ${own_broker}
     ${here}/delays.py ${producer} ${worker} ${broker_sh}
     PROPERTIES RUN_SERIAL TRUE) # it measures times

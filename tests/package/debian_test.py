@@ -32,7 +32,7 @@ class Debian(PackageCase):
         def calls(*arguments):
             return re.findall("^systemctl: (.*)", run(*inside(root), "dpkg", "--force-depends", *arguments), re.M)
 
-        reload, workers = "--system daemon-reload", "taskwire-worker@*.service"
+        reload, workers = "--system daemon-reload", "taskwire-worker@*.service taskwire-schedule.service"
         self.assertEqual(calls("-i", "/tmp/taskwire.deb"), [reload])
         self.assertEqual(calls("-i", "/tmp/taskwire.deb"), [reload])  # policy-rc.d forbids the restart
         (root / "usr/sbin/policy-rc.d").unlink()

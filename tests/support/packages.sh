@@ -28,7 +28,7 @@ packages_of() {
             nlohmann-json3-dev
         ;;
     broker) echo rabbitmq-server ;;
-    fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold ;;
+    fast-tests) echo doctest-dev libpugixml-dev amqp-specs openssl mold tzdata ;;
     default-tests)
         packages_of fast-tests
         echo amqp-tools python3-pika procps
@@ -38,7 +38,7 @@ packages_of() {
         echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
             clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
             lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
-            microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux
+            microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter
         ;;
     packaging) echo dpkg-dev file ;;
     arm64) echo g++-aarch64-linux-gnu ;;

@@ -51,6 +51,7 @@ taskwire_add_room_test(worker
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
+taskwire_add_room_test(schedule crontab_test.cpp planner_test.cpp ../simulation/schedulers.cpp)
 taskwire_add_room_test(failed
     error_summary_test.cpp failed_listing_test.cpp failed_options_test.cpp
     failed_selection_test.cpp failed_task_test.cpp)
@@ -75,6 +76,8 @@ set(here ${CMAKE_CURRENT_SOURCE_DIR})
 taskwire_add_test(tools.subcommands fast COMMAND ${python} ${here}/subcommands_test.py ${taskwire})
 
 taskwire_add_test(tools.dry-run default COMMAND ${python} ${here}/dry_run_test.py ${taskwire})
+taskwire_add_test(oracles-croniter extra
+    COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/oracles/croniter_test.py ${taskwire})
 
 # The programs against scripted servers.
 taskwire_add_test(tools.hostile extra

@@ -7,7 +7,8 @@ install(DIRECTORY share/bash-completion share/fish share/zsh
     DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT tools)
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)
 install(FILES packaging/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)
-install(FILES packaging/taskwire-worker@.service DESTINATION lib/systemd/system COMPONENT tools)
+install(FILES packaging/taskwire-worker@.service packaging/taskwire-schedule.service
+    DESTINATION lib/systemd/system COMPONENT tools)
 install(PROGRAMS packaging/taskwire-generator DESTINATION lib/systemd/system-generators
     COMPONENT tools)
 

@@ -1,0 +1,41 @@
+#include <cli/usage_error.hpp>
+#include <schedule/crontab.hpp>
+#include <schedule/history.hpp>
+
+#include "target.hpp"
+
+namespace {
+
+using namespace taskwire;
+using namespace std::chrono_literals;
+namespace schedule = tools::schedule;
+
+void check_next_run(const schedule::recurrence& when, schedule::instant from) {
+    const schedule::instant next = when.next(from);
+    fuzz::hold(next > from, "the next run is later");
+    if (next != schedule::instant::max())
+        fuzz::hold(when.next(next - 1s) == next && when.next(from + (next - from) / 2) == next,
+                   "a run does not depend on where the search starts");
+}
+
+void run(fuzz::input in) {
+    schedule::instant from{1'800'000'000s + in.octet() * 48h};
+    from += in.octet() * 677s;
+    const std::string_view text = in.rest();
+    if (const auto stored = schedule::history::decode(text)) {
+        const auto again = schedule::history::decode(stored->encode());
+        fuzz::hold(again && again->encode() == stored->encode(), "a history can be stored again");
+    }
+    try {
+        std::vector<std::string> warnings;
+        const auto entries = schedule::parse_crontab(text, "file", {}, warnings);
+        if (!entries.empty())
+            check_next_run(entries.back().when, from);
+    } catch (const tools::usage_error& mistake) {
+        fuzz::hold(std::string_view(mistake.what()).starts_with("file:"), "a mistake has a line");
+    }
+}
+
+} // namespace
+
+const fuzz::target fuzz::fuzzed{run, 1'048'576, 256};
