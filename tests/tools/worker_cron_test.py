@@ -135,10 +135,11 @@ class Schedule(AdminCase):
     def test_a_stop_needs_neither_the_turn_nor_the_broker(self):
         self.publish_a_run()
         with pika.BlockingConnection(pika.URLParameters(self.broker)) as holder:
-            next(holder.channel().consume(self.state))
+            held = holder.channel().consume(self.state)
+            next(held)
             waiting = self.schedule()
-            until(lambda: self.channel.queue_declare(self.state, passive=True).method.consumer_count == 2,
-                  "a scheduler that waits")
+            self.hear(waiting, "scheduling")
+            until(lambda: next(held)[1].type == "taskwire.schedule.marker", "a scheduler that waits")
             waiting.terminate()
             self.assertNotIn("published", self.finish(waiting, 0)[1])
         closed = self.enterContext(socket.socket())
