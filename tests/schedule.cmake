@@ -14,7 +14,7 @@ set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease
     worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
-    worker-steering worker-stop_matrix worker-supply worker-side_jobs broker.fault away)
+    worker-steering worker-stop_matrix worker-supply worker-side_jobs worker-cron broker.fault away)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -65,7 +65,7 @@ taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
 # The help texts in the repository are those that the program prints.
 foreach(subcommand IN ITEMS producer worker status top wait peek move purge delete pause resume
-        failed topology check bench)
+        failed topology check bench schedule)
     taskwire_add_test(tools.help-${subcommand} fast
         COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
             ${PROJECT_SOURCE_DIR}/tools/help/${subcommand}.txt)
@@ -113,7 +113,7 @@ add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
-    SUITES company delay policies result_faults rights scheduling side_jobs status steering
+    SUITES company cron delay policies result_faults rights scheduling side_jobs status steering
         topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
 taskwire_add_test(tools.tls default BROKER

@@ -12,7 +12,7 @@ import tempfile
 import unittest
 
 TASKWIRE = pathlib.Path(sys.argv.pop(1)).resolve()
-SUBCOMMANDS = ["producer", "worker", "status", "top", "wait", "peek", "move", "purge", "delete", "pause", "resume",
+SUBCOMMANDS = ["producer", "worker", "schedule", "status", "top", "wait", "peek", "move", "purge", "delete", "pause", "resume",
                "failed", "topology", "check", "bench"]
 
 

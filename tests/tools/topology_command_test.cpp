@@ -66,11 +66,13 @@ TEST_CASE("definitions hold each queue with its arguments") {
 TEST_CASE("commands give the rights that are needed, and only as a comment") {
     const auto text = render_commands({plan_retry_queue("a.b", 10s)},
                                       {"nov", "app\nreboot", {{"a.b", "a.b.failed"}}});
-    CHECK(text.find("# rabbitmqctl set_permissions -p nov 'app reboot' "
-                    "'^a\\.b\\.((lease|reply)\\..+|roll-call|paused)$' "
-                    "'^amq\\.default$' "
-                    "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call))$'\n") !=
-          std::string::npos);
+    CHECK(
+        text.find(
+            "# rabbitmqctl set_permissions -p nov 'app reboot' "
+            "'^a\\.b\\.((lease|reply)\\..+|roll-call|paused|schedule)$' "
+            "'^amq\\.default$' "
+            "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call|schedule))$'\n") !=
+        std::string::npos);
 }
 
 TEST_CASE("rungs in use are never candidates for deletion") {

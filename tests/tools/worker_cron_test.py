@@ -163,9 +163,12 @@ class Schedule(AdminCase):
         self.assertEqual(self.bodies(self.state), ["task"])
 
     def test_delete_removes_the_state(self):
-        self.publish_a_run()
-        self.taskwire("delete", "--yes", self.queue)
-        self.assertFalse(self.exists(self.state))
+        for already_gone in ([], [self.queue, self.failed]):
+            self.publish_a_run()
+            for each in already_gone:
+                self.channel.queue_delete(each)
+            self.taskwire("delete", "--yes", self.queue)
+            self.assertFalse(self.exists(self.state))
 
     def test_next_merges_the_entries_of_a_file(self):
         self.file.write_text("@daily a\nCRON_TZ=America/St_Johns\n@daily b body")

@@ -53,6 +53,7 @@ class Printed(RightsCase):
         self.inspects_and_steers()
         if self.version < (4, 3):  # later ones wait for as long as we want
             self.takes_a_lease()
+        self.schedules_a_run()
 
     def test_bindings(self):
         signal.alarm(8 * worker_support.PATIENCE_S)
@@ -85,6 +86,14 @@ class Printed(RightsCase):
         self.assertIn("exit status 1", self.tool(worker_support.WORKER, "failed", self.queue))
         self.tool(worker_support.WORKER, "failed", self.queue, "retry", "all")
         self.work("--once", self.queue, "true")
+
+    def schedules_a_run(self):
+        taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
+        self.addCleanup(self.channel.queue_delete, self.queue + ".schedule")
+        scheduler = subprocess.Popen([taskwire, "schedule", "--url", self.broker, "@every 1s", self.queue],
+                                     stderr=subprocess.PIPE)
+        self.addCleanup(self.end, scheduler)
+        self.hear(scheduler, "published")
 
     def inspects_and_steers(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")

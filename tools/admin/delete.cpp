@@ -3,6 +3,8 @@
 #include <admin/queue_kind.hpp>
 #include <admin/session.hpp>
 #include <broker/pause_marker.hpp>
+#include <broker/queue_stats.hpp>
+#include <broker/schedule_queue.hpp>
 #include <browse/queue_pass.hpp>
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
@@ -39,8 +41,9 @@ command_help delete_help() {
                      {"taskwire delete -y mails", "does not ask"},
                      {"taskwire delete --retry 7s mails", "if the workers had unusual delays"}},
         .description =
-            {"This deletes QUEUE with its tasks, its failed, retry and lease queues, and its pause "
-             "marker. It refuses while workers or other consumers are connected. A failed queue "
+            {"This deletes QUEUE with its tasks, its failed, retry and lease queues, its pause "
+             "marker and the state of its schedules. "
+             "It refuses while workers or other consumers are connected. A failed queue "
              "with another name than QUEUE.failed stays, because other queues may share it.",
              "AMQP cannot list queues. Retry queues are found if their delay is a round number or "
              "is in --retry. The lease queue of a killed worker is found once its task has "
@@ -75,16 +78,37 @@ std::vector<text_row> parts_of(const status::queue_status& of) {
     return result;
 }
 
-std::string render_parts(const status::queue_status& of) {
+std::string render_parts(const status::queue_status& of, bool has_schedule) {
     std::vector<text_row> rows = parts_of(of);
+    if (has_schedule)
+        rows.insert(rows.begin(), text_row{schedule_queue_of(of.queue), "-"});
     rows.push_back({"QUEUE", "TASKS"});
     std::ranges::reverse(rows);
     return join_lines(align_rows(rows, "<>"));
 }
 
-std::optional<advice> obstacle_to_deleting(const status::queue_status& of) {
-    const bool has_leftovers =
-        of.state == status::queue_state::missing && (of.is_paused == true || !parts_of(of).empty());
+/// False also if the user may not delete that queue, or if it only has the same name.
+asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status& of) {
+    const std::string name = schedule_queue_of(of.queue);
+    if ((of.problem && of.state != status::queue_state::missing) ||
+        name.size() > short_string_size_max)
+        co_return false;
+    try {
+        const side_channel on(by);
+        co_await read_queue_counts(on, name);
+        const broker_version version = co_await by.version();
+        const std::string difference = co_await declare_schedule_queue(by, of.queue, version);
+        co_return difference.empty();
+    } catch (const error& why) {
+        if (!is_channel_error(why) || is_away(why))
+            throw;
+    }
+    co_return false;
+}
+
+std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool has_schedule) {
+    const bool has_leftovers = of.state == status::queue_state::missing &&
+                               (of.is_paused == true || has_schedule || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
         return of.problem;
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
@@ -159,9 +183,10 @@ asio::awaitable<void> delete_parts(session& run, carrier& by, const status::queu
 asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
                                   std::vector<std::string> names, bool is_confirmed) {
     std::vector<status::queue_status> found = co_await reader.read(names);
-    if (!is_confirmed && !obstacle_to_deleting(found.front())) {
+    const bool has_schedule = co_await has_schedule_queue(reader.connection(), found.front());
+    if (!is_confirmed && !obstacle_to_deleting(found.front(), has_schedule)) {
         const std::string question =
-            render_parts(found.front()) + "\ndelete these queues with their tasks?";
+            render_parts(found.front(), has_schedule) + "\ndelete these queues with their tasks?";
         const bool is_wanted = co_await run.confirm_deletion(question);
         if (!is_wanted)
             co_return to_int(exit_code::failed_tasks);
@@ -169,10 +194,12 @@ asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
         found = co_await reader.read(names);
     }
     const status::queue_status& of = found.front();
-    if (const std::optional<advice> obstacle = obstacle_to_deleting(of))
+    if (const std::optional<advice> obstacle = obstacle_to_deleting(of, has_schedule))
         co_return run.fail(*obstacle);
     run.start_change("the queues may still be deleted; run the command again to delete the rest");
     co_await delete_parts(run, reader.connection(), of);
+    if (has_schedule) // last, or a running scheduler would declare it again
+        co_await delete_one(reader.connection(), schedule_queue_of(of.queue));
     run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
                                 of.queue, status::spell_count(of.ready.value_or(0)),
                                 status::spell_count(of.waiting), status::spell_count(of.failed)));

@@ -1,7 +1,7 @@
 #include <schedule/turn.hpp>
 
 #include <broker/broker_version.hpp>
-#include <broker/queues.hpp>
+#include <broker/schedule_queue.hpp>
 #include <broker/work_queue_name.hpp>
 #include <task_format/headers.hpp>
 #include <task_format/message_id.hpp>
@@ -54,10 +54,9 @@ asio::awaitable<void> turn::prepare_queues(const shared_options& options) {
         co_await create_work_queue(broker_, queue_, options.type, failed_queue);
     }
     const table server = co_await broker_.server_properties();
-    const planned_queue state = plan_schedule_queue(queue_, version_of(server));
-    const std::string difference = co_await declare(broker_, state);
-    // A queue from before an upgrade to RabbitMQ 4 lacks that argument.
-    if (!difference.empty() && difference.find("arg 'x-delivery-limit'") == std::string::npos)
+    const broker_version version = version_of(server);
+    const std::string difference = co_await declare_schedule_queue(broker_, queue_, version);
+    if (!difference.empty())
         throw foreign_queue_error(state_queue_, difference);
 }
 

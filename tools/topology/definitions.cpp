@@ -43,9 +43,11 @@ std::string render_commands(const std::vector<planned_queue>& queues, const tena
     std::vector<std::string> read;
     for (const auto& [work, failed] : whose.queues) {
         const std::string queue = quoted_for_pattern(work);
-        configured.push_back(fmt::format(R"(^{}\.((lease|reply)\..+|roll-call|paused)$)", queue));
-        read.push_back(fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call))$)", queue,
-                                   quoted_for_pattern(failed)));
+        configured.push_back(
+            fmt::format(R"(^{}\.((lease|reply)\..+|roll-call|paused|schedule)$)", queue));
+        read.push_back(
+            fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
+                        quoted_for_pattern(failed)));
     }
     const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));
     std::string readable = fmt::format("{}", fmt::join(read, "|"));
