@@ -8,7 +8,8 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-side_jobs chaos.children chaos.cluster)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
-    worker-status worker-stay_open worker-supply worker-company manual.recipes)
+    worker-status worker-stay_open worker-supply worker-company manual.recipes
+    worker-cron)
 
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process

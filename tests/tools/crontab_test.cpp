@@ -89,6 +89,12 @@ TEST_CASE("the body is the rest of the line, and a zone applies to the lines bel
     CHECK(entries[1].when.local.name() == "Europe/Berlin");
 }
 
+TEST_CASE("quotes allow any name for a queue") {
+    CHECK(entries_of("@daily 'my q' 'b'").at(0).queue == "my q");
+    CHECK(entries_of("@daily 'my q' 'b'").at(0).body == "'b'");
+    CHECK(entries_of("* * * * * 'mon'").at(0).queue == "mon");
+}
+
 TEST_CASE("a task's id depends on the meaning of its entry, and is the same in every release") {
     CHECK(entries_of("@every 1m q b").at(0).task_id(instant{}) ==
           "65669e73998aed58-19700101T000000Z");
@@ -117,6 +123,12 @@ TEST_CASE("a mistake names its line and field") {
         {"@daily " + std::string(250, 'q'), "QUEUE is too long"},
         {"@every 1500ms q", "@every: '1500ms'"},
         {"@every 0s q", "@every: '0s'"},
+        {"@every 5 minutes q", "QUEUE: 'minutes'"},
+        {"@every 1h 30m q", "QUEUE: '30m'"},
+        {"0 0 12 * * MON q", "QUEUE: 'MON'"},
+        {"@daily 'my q", "the closing '"},
+        {"0 0 L * * q", "day of month: 'L'"},
+        {"CRON_TZ=right/UTC", "unknown time zone"},
         {"@reboot q", "'@reboot' is not"},
         {"MAILTO=ann", "only CRON_TZ"},
         {"CRON_TZ=Europe", "unknown time zone"},

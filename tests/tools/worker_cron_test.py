@@ -172,7 +172,7 @@ class Schedule(AdminCase):
 
     def test_next_merges_the_entries_of_a_file(self):
         self.file.write_text("@daily a\nCRON_TZ=America/St_Johns\n@daily b body")
-        out, _ = self.taskwire("schedule", "--next", "2", "--tz", "Asia/Tokyo", "--from", "2027-01-01T12:00",
+        out, _ = self.taskwire("schedule", "--next", "2", "--tz", "Asia/Tokyo", "--from", "2027-01-01",
                                "--file", self.file)
         self.assertEqual(out, "2027-01-01T03:30:00Z  2027-01-01T00:00:00-03:30 Fri  b  body\n"
                               "2027-01-01T15:00:00Z  2027-01-02T00:00:00+09:00 Sat  a\n")

@@ -18,6 +18,7 @@ namespace taskwire::tools::schedule {
 namespace {
 
 constexpr std::string_view blanks = " \t";
+constexpr std::string_view quotes = "'\"";
 constexpr std::size_t key_size = 16;
 constexpr std::uint64_t last_sunday = 7;
 
@@ -65,8 +66,8 @@ std::string_view take_word(std::string_view& text) {
     return word;
 }
 
-std::string take_keyword(std::string_view& text) {
-    std::string word(take_word(text));
+std::string in_lower_case(std::string_view text) {
+    std::string word(text);
     for (char& c : word)
         c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     return word;
@@ -75,7 +76,7 @@ std::string take_keyword(std::string_view& text) {
 std::uint64_t parse_value(std::string_view text, const cron_field& field) {
     std::uint64_t value = field.range.min;
     for (std::string_view words = field.words; !words.empty(); ++value)
-        if (take_word(words).starts_with(text) && text.size() >= 3)
+        if (take_word(words).starts_with(in_lower_case(text)) && text.size() >= 3)
             return value;
     if (!parse_number(text, field.range, value).empty())
         throw usage_error(fmt::format(
@@ -127,7 +128,7 @@ cron_pattern take_pattern(std::string_view& text) {
     std::array<cron_pattern::values, cron_fields.size()> values;
     std::array<bool, cron_fields.size()> is_wildcard{};
     for (std::size_t field = 0; field < cron_fields.size(); ++field) {
-        const std::string word = take_keyword(text);
+        const std::string word(take_word(text));
         values[field] = parse_field(word, cron_fields[field]);
         is_wildcard[field] = word.starts_with('*');
     }
@@ -147,7 +148,7 @@ cron_pattern take_pattern(std::string_view& text) {
 
 std::chrono::seconds parse_period(std::string_view text) {
     std::chrono::milliseconds time{};
-    const bool is_time = parse_positive_duration(text, time).empty();
+    const bool is_time = parse_positive_duration(in_lower_case(text), time).empty();
     const auto period = std::chrono::floor<std::chrono::seconds>(time);
     if (!is_time || period != time)
         throw usage_error(fmt::format(
@@ -159,23 +160,63 @@ recurrence take_recurrence(std::string_view& text, const zone& local) {
     skip_blanks(text);
     if (!text.starts_with('@'))
         return {take_pattern(text), local};
-    const std::string word = take_keyword(text);
-    if (word == "@every")
-        return {parse_period(take_keyword(text)), local};
+    const std::string_view word = take_word(text);
+    if (in_lower_case(word) == "@every")
+        return {parse_period(take_word(text)), local};
     for (auto [nickname, fields] : nicknames)
-        if (word == nickname)
+        if (in_lower_case(word) == nickname)
             return {take_pattern(fields), local};
     throw usage_error(fmt::format(
         "'{}' is not one of @hourly, @daily, @weekly, @monthly, @yearly and @every TIME", word));
+}
+
+/// Like take_word(), but a name in quotes may have blanks.
+std::string_view take_name(std::string_view& text) {
+    skip_blanks(text);
+    if (text.find_first_of(quotes) != 0)
+        return take_word(text);
+    const std::string_view quote = text.substr(0, 1);
+    text.remove_prefix(1);
+    if (text.find(quote) == std::string_view::npos)
+        throw usage_error(fmt::format("the closing {} is missing", quote));
+    const std::string_view name = take_until(text, quote);
+    skip_blanks(text);
+    return name;
+}
+
+/// True for the last word of `@every 5 minutes`, `@every 1h 30m` and `0 0 12 * * mon`.
+bool may_continue(std::string_view when, const std::string& word) {
+    const std::string first = in_lower_case(take_word(when));
+    if (first == "@every") {
+        const bool lacks_unit =
+            take_word(when).find_first_not_of("0123456789") == std::string::npos;
+        for (std::string_view units = "seconds secs minutes mins hours hrs days weeks";
+             !units.empty();)
+            if (take_word(units).starts_with(in_lower_case(word)) && lacks_unit)
+                return true;
+        std::chrono::milliseconds time{};
+        return parse_duration(in_lower_case(word), time).empty();
+    }
+    try {
+        return !first.starts_with('@') && parse_field(word, cron_fields.back()).any();
+    } catch (const usage_error&) {
+        return false;
+    }
 }
 
 entry parse_line(std::string_view line, const zone& local) {
     std::string_view rest = line;
     take_recurrence(rest, local);
     const std::string_view when = line.substr(0, line.size() - rest.size());
-    const std::string queue(take_word(rest));
-    if (queue.empty() || queue.starts_with('#'))
+    if (rest.empty() || rest.starts_with('#'))
         throw usage_error("QUEUE is missing: a line is WHEN QUEUE [BODY]");
+    const bool is_quoted = rest.find_first_of(quotes) == 0;
+    const std::string queue(take_name(rest));
+    if (!is_quoted && (queue == "?" || may_continue(when, queue)))
+        throw usage_error(
+            fmt::format("QUEUE: '{}' looks like a part of WHEN, which has five fields or is like "
+                        "@every 1h30m; if it is the queue, put it in quotes",
+                        queue));
     check_scheduled_queue(queue);
     return parse_entry(when, local, queue, rest);
 }
@@ -185,16 +226,14 @@ std::optional<zone> parse_setting(std::string_view line) {
     if (line.find('=') == std::string_view::npos)
         return std::nullopt;
     std::string_view left = take_until(line, "=");
-    const std::string name = take_keyword(left);
+    const std::string name = in_lower_case(take_word(left));
     if (!left.empty())
         return std::nullopt;
     if (name != "cron_tz")
         throw usage_error("only CRON_TZ can be set here; commands get their worker's environment");
-    std::string_view value = take_word(line);
+    const std::string_view value = take_name(line);
     if (!line.empty() && !line.starts_with('#'))
         throw usage_error("CRON_TZ takes one word, on a line of its own: CRON_TZ=America/New_York");
-    if (value.size() > 1 && value.find_first_of("'\"") == 0 && value.ends_with(value.front()))
-        value = value.substr(1, value.size() - 2);
     return zone::named(value);
 }
 
@@ -208,10 +247,6 @@ std::string entry::task_id(instant time) const {
 
 void check_scheduled_queue(const std::string& queue) {
     check_queue(queue);
-    if (queue.find_first_of("*?") == 0)
-        throw usage_error(fmt::format(
-            "QUEUE: '{}' looks like a sixth field; WHEN has five, and @every takes seconds",
-            queue));
     if (schedule_queue_of(queue).size() > short_string_size_max)
         throw usage_error(fmt::format("QUEUE is too long: it may have {} bytes",
                                       short_string_size_max - schedule_queue_of("").size()));

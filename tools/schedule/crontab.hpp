@@ -27,7 +27,7 @@ entry parse_entry(std::string_view when, const zone& local, std::string_view que
 std::vector<entry> parse_crontab(std::string_view text, std::string_view path, zone local,
                                  std::vector<std::string>& warnings);
 
-/// Refuses a QUEUE that is a misplaced field, or that leaves no room for its state queue.
+/// Refuses a QUEUE that is no valid name, or that leaves no room for its state queue.
 void check_scheduled_queue(const std::string& queue);
 
 } // namespace taskwire::tools::schedule

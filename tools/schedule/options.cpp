@@ -24,7 +24,8 @@ command_help help_text() {
                      {"taskwire schedule --next 3 '30 2 * * mon-fri'", "print the next runs"}},
         .description =
             {"WHEN is a cron expression in quotes (minute, hour, day of month, month, day of "
-             "week), @hourly, @daily, @weekly, @monthly, @yearly, or '@every TIME'.",
+             "week), @hourly, @daily, @weekly, @monthly, @yearly, or '@every TIME' in whole "
+             "seconds.",
              "Start the same command on several machines. The schedulers take turns through the "
              "queue QUEUE.schedule, so each run is published once. A crash can repeat a run, with "
              "the same task id. The worker's command gets the time in $TASK_SCHEDULED_AT."},
@@ -52,7 +53,8 @@ option_group entry_options(schedule_options& out, time_options& times) {
          {"--next", takes::number(out.next_count, {1, 1'000'000}), "Print the next N runs and exit",
           "This needs neither a broker nor a QUEUE."},
          {"--from", takes::text("DATE", times.from), "With --next, print the runs after DATE",
-          "DATE is like 2027-03-28T01:00Z. Without Z or an offset, it is in the zone of --tz."}}};
+          "DATE is like 2027-03-28 or 2027-03-28T01:00Z. Without Z or an offset, it is in the zone "
+          "of --tz."}}};
 }
 
 option_group monitoring_options(schedule_options& out) {
@@ -84,6 +86,8 @@ entry parse_operands(std::vector<std::string> words, const schedule_options& opt
     if (words.size() > 3 || words[0] == "@every")
         throw usage_error("put WHEN in quotes, and BODY too: '*/5 * * * *' QUEUE 'the body', or "
                           "'@every 30s' QUEUE");
+    if (words[0].find("TZ=") != std::string::npos)
+        throw usage_error("WHEN cannot set a time zone; use --tz");
     const bool has_queue = words.size() > 1;
     words.resize(3);
     entry result = parse_entry(words[0], options.local, words[1], words[2]);
@@ -109,6 +113,8 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
     if (!times.from.empty()) {
         if (!out.next_count)
             throw usage_error("--from needs --next");
+        if (times.from.size() == std::string_view("2027-03-28").size())
+            times.from += "T00:00";
         wall_time from;
         if (const std::string mistake = parse_time_point(times.from, from); !mistake.empty())
             throw usage_error("--from: " + mistake);

@@ -18,7 +18,8 @@ std::string format_utc(instant time) {
 zone zone::named(std::string_view name) {
     zone result;
     result.name_ = find_time_zone(name);
-    if (result.name_.empty())
+    // The zones in right/ expect a clock that counts leap seconds.
+    if (result.name_.empty() || result.name_.starts_with("right/"))
         throw usage_error(fmt::format(
             "unknown time zone '{}'; use a name such as Europe/Berlin, or install tzdata", name));
     return result;
