@@ -98,7 +98,8 @@ asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status
         co_await read_queue_counts(on, name);
         const broker_version version = co_await by.version();
         const std::string difference = co_await declare_schedule_queue(by, of.queue, version);
-        co_return difference.empty();
+        const bool is_ours = difference.empty();
+        co_return is_ours;
     } catch (const error& why) {
         if (!is_channel_error(why) || is_away(why))
             throw;
