@@ -67,7 +67,7 @@ class Schedulers:
         index = rng.randrange(3)
         victim = self.running[index]
         assert victim.popen.poll() is None, "a scheduler has exited"
-        fault = rng.choice(["kill", "kill", "kill", "suspension"])
+        fault = "suspension" if self.faults.total() % 4 == 3 else "kill"
         self.faults[fault] += 1
         if fault == "kill":
             victim.kill()
@@ -119,10 +119,10 @@ def main(cleanup, taskwire, broker_sh, mode, *more):
     schedulers = Schedulers(taskwire, folder, nodes, cleanup)
     try:
         schedulers.await_run(time.time())
-        start = time.time()
         stages = [*broker_faults(mode, nodes), lambda: None]
-        for number, fault in enumerate(stages, 1):
-            while time.time() < start + count * number / len(stages):
+        for fault in stages:
+            end = time.time() + count / len(stages)
+            while time.time() < end:
                 if mode == "calm":
                     time.sleep(1)
                 else:

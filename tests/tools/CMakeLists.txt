@@ -51,7 +51,8 @@ taskwire_add_room_test(worker
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
     verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
-taskwire_add_room_test(schedule crontab_test.cpp planner_test.cpp ../simulation/schedulers.cpp)
+taskwire_add_room_test(schedule
+    crontab_test.cpp planner_test.cpp ../simulation/schedulers_test.cpp)
 taskwire_add_room_test(failed
     error_summary_test.cpp failed_listing_test.cpp failed_options_test.cpp
     failed_selection_test.cpp failed_task_test.cpp)
