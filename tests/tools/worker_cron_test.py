@@ -107,10 +107,20 @@ class Schedule(AdminCase):
         times = []
         for _ in range(2):
             scheduler = self.schedule("--catch-up", "all")
-            self.hear(scheduler, "did not confirm")
+            self.hear(scheduler, "may be full")
             self.stop(scheduler)
             times.append(datetime.datetime.fromisoformat(self.take()[1].headers["scheduled-at"]))
         self.assertEqual((times[1] - times[0]).total_seconds(), 1)
+
+    def test_a_deleted_state_is_reported_and_runs_continue(self):
+        scheduler = self.schedule("--create", "--catch-up", "all")
+        self.hear(scheduler, "created queue")
+        self.hear(scheduler, "published")
+        # A later run belongs to a later turn, so by then a history has been stored.
+        self.hear(scheduler, time.strftime("%FT%TZ", time.gmtime(time.time() + 1)))
+        self.channel.queue_delete(self.state)
+        self.hear(scheduler, "was deleted or has expired")
+        self.hear(scheduler, "published")
 
     def test_the_unit_reloads_and_survives_a_broken_file(self):
         self.declare()

@@ -198,7 +198,7 @@ void driver::start_turns() {
 asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     std::optional<advice> problem;
     try {
-        problem = co_await publish_due_runs(work);
+        problem = co_await publish_due_runs(queue, work);
     } catch (const turn_error& failed) {
         problem = failed.why;
     } catch (const usage_error& mistake) {
@@ -220,19 +220,25 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     timer_.ring_by(clock::now(), [this] { advance(); });
 }
 
-asio::awaitable<std::optional<advice>> driver::publish_due_runs(lane& work) {
+asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::string& queue,
+                                                                lane& work) {
     if (!work.is_prepared)
-        co_await work.active->prepare_queues(options_.shared);
+        co_await work.active->prepare_queues(options_.shared, log_);
     work.is_prepared = true;
     history shared = co_await work.active->acquire();
     if (stop_deadline_)
         co_return std::nullopt;
+    if (work.has_history && shared.revision == 0)
+        log_.warning(fmt::format("the state in queue '{}' was deleted or has expired; continuing "
+                                 "from this scheduler's last run",
+                                 schedule_queue_of(queue)));
     turn_plan plan = work.runs.plan(shared, current_time());
     std::optional<advice> problem = co_await work.active->publish(plan);
     run_log_.on_published(plan);
     work.runs.record(plan, shared);
     co_await work.active->release(shared);
     work.runs.commit(plan);
+    work.has_history = true;
     co_return problem;
 }
 

@@ -40,6 +40,7 @@ class driver {
         std::chrono::seconds backoff{0};
         std::string problem;      // of the last turn
         bool is_prepared = false; // its queues are known to exist
+        bool has_history = false; // this scheduler has stored one
         bool is_starting = false; // a mistake in the set-up still ends the program
     };
 
@@ -53,7 +54,7 @@ class driver {
     void advance();
     void start_turns();
     asio::awaitable<void> run_turn(std::string queue, lane& work);
-    asio::awaitable<std::optional<advice>> publish_due_runs(lane& work);
+    asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
     void on_turn_failed(lane& work, const advice& why);
 
     void fail(const advice& why);

@@ -24,8 +24,11 @@ advice explain_unconfirmed(const publish_outcome& outcome, const std::string& qu
     if (outcome.code() == reply_code::access_refused)
         return {fmt::format("cannot publish to queue '{}': {}", queue, outcome.text()),
                 "the user needs write permission on amq.default", exit_code::no_permission};
+    if (outcome.what() == publish_outcome::kind::nacked)
+        return {fmt::format("queue '{}' refused a message, and may be full", queue),
+                "start workers, or raise its length limit", exit_code::temporary};
     return {fmt::format("queue '{}' did not confirm a message: {}", queue, outcome.text()),
-            "check that the queue exists and is not full", exit_code::temporary};
+            "check that the queue exists and is available", exit_code::temporary};
 }
 
 turn_error foreign_queue_error(const std::string& queue, std::string_view evidence) {
@@ -41,7 +44,7 @@ turn::turn(client broker, std::string queue)
       queue_(std::move(queue)),
       state_queue_(schedule_queue_of(queue_)) {}
 
-asio::awaitable<void> turn::prepare_queues(const shared_options& options) {
+asio::awaitable<void> turn::prepare_queues(const shared_options& options, reporter& log) {
     const bool exists = co_await may_exist(broker_, queue_);
     if (!exists && !options.create)
         throw turn_error({fmt::format("queue '{}' does not exist", queue_),
@@ -52,6 +55,7 @@ asio::awaitable<void> turn::prepare_queues(const shared_options& options) {
         const std::string failed_queue = failed_queue_of(queue_);
         co_await create_failed_queue(broker_, failed_queue);
         co_await create_work_queue(broker_, queue_, options.type, failed_queue);
+        log.info(fmt::format("created queue '{}'", queue_));
     }
     const table server = co_await broker_.server_properties();
     const broker_version version = version_of(server);

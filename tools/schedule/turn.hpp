@@ -2,6 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <cli/shared_options.hpp>
+#include <console/reporter.hpp>
 #include <schedule/planner.hpp>
 
 #include <taskwire/client.hpp>
@@ -26,7 +27,7 @@ class turn {
     turn(client broker, std::string queue);
 
     /// Checks the work queue, or creates it with --create, and declares the state queue.
-    asio::awaitable<void> prepare_queues(const shared_options& options);
+    asio::awaitable<void> prepare_queues(const shared_options& options, reporter& log);
     /// Waits for the turn, and returns the history.
     asio::awaitable<history> acquire();
     /// Publishes the runs, and sets their `confirmed`. Returns the first failure, if any.
