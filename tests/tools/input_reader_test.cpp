@@ -313,6 +313,7 @@ TEST_CASE("a broken record of several lines names them, and its parts become no 
     const read_result result = read_records("{\"a\":[\n{\"b\":1},\n{\"b\":2}\n");
     CHECK_FALSE(result.mentions("\"b\""));
     CHECK(result.warnings.starts_with("lines 1 to 3 are read as one record"));
+    CHECK(result.warnings.find("one task") == std::string::npos);
 }
 
 TEST_CASE("null is a record only beside others, or in an array") {

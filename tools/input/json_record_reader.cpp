@@ -226,8 +226,8 @@ void json_record_reader::add_value(std::string fault, record_batch& out) {
     else
         lines_ += text;
     lines_ += '\n';
-    may_wrap_array_ =
-        number_ == 1 && array_line_ == 0 && compact_.find("\":[{") != std::string::npos;
+    may_wrap_array_ = added.fault.empty() && number_ == 1 && array_line_ == 0 &&
+                      compact_.find("\":[{") != std::string::npos;
     if (added.fault.empty()) {
         added.body = bodies_.emplace_back(compact_.starts_with('"')
                                               ? nlohmann::json::parse(compact_).get<std::string>()
