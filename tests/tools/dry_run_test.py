@@ -110,6 +110,7 @@ class DryRun(unittest.TestCase):
 
     def test_options_that_do_not_go_together(self):
         for options, text in ((["--csv", "-d", ";"], "did you mean --separator"), (["--csv", "--records"], "only one"),
+                              (["--csv", "--records-at", ".a"], "only one of --csv, --records-at"),
                               (["--csv", "q", "a.csv"], "write < FILE"), (["--ragged"], "needs --csv"),
                               (["--keep-order"], "needs --wait"), (["--wait", "--reply-to", "r"], "which sets it"),
                               (["--wait", "--cc", "q"], "each copy would reply"),

@@ -151,7 +151,8 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
     const bool has_records =
         raw.records || (has_other_format ? line.typed : line.given).contains("--records-at");
     if (int{raw.csv} + int{has_records} + int{raw.jsonl} > 1)
-        throw usage_error("give only one of --csv, --records and --jsonl");
+        throw usage_error(fmt::format("give only one of --csv, {} and --jsonl",
+                                      has_records && !raw.records ? "--records-at" : "--records"));
     using enum input_format;
     out.format = raw.csv ? csv : has_records ? json_records : raw.jsonl ? jsonl : plain;
     if (out.is_structured() && (raw.lines || raw.null || raw.whole || delimited)) {
