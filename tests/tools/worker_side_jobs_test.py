@@ -33,12 +33,15 @@ class SideJobCase(AdminCase):
     def consumers(self):
         return self.channel.queue_declare(self.queue, passive=True).method.consumer_count
 
-    def start_as_user(self, limits, configure, *arguments):
-        """`limits` is the content of an Erlang map."""
+    def add_user(self, limits, configure):
+        """Returns its URL. `limits` is the content of an Erlang map."""
         self.rabbitmqctl("eval", f"""U = <<"{self.queue}">>, All = <<".*">>, M = rabbit_auth_backend_internal,
             M:add_user(U, <<"pw">>, U), M:set_permissions(U, <<"/">>, <<"{configure}">>, All, All, U),
             M:set_user_limits(U, #{{{limits}}}, U).""")
-        usual, self.broker = self.broker, self.broker.replace("guest:guest", f"{self.queue}:pw")
+        return self.broker.replace("guest:guest", f"{self.queue}:pw")
+
+    def start_as_user(self, limits, configure, *arguments):
+        usual, self.broker = self.broker, self.add_user(limits, configure)
         worker = self.start(*arguments)
         self.broker = usual
         return worker
@@ -143,6 +146,14 @@ class Pause(SideJobCase):
         until(lambda: self.exists(self.queue + ".roll-call"), "the queue of the roll call")
         self.taskwire("resume", self.queue)
         self.assertEqual(self.finish(worker, 0)[0], b"task")
+
+    def test_an_operator_with_one_connection_reaches_the_workers(self):
+        self.produce()
+        worker = self.start(self.queue, "cat")
+        self.until_status(workers=1)
+        self.broker = self.add_user('<<"max-connections">> => 1', ".*")
+        self.pause()
+        self.hear(worker, "is paused")
 
     def test_a_worker_without_a_spare_channel_still_pauses(self):
         self.produce(*"x" * 1000)

@@ -80,6 +80,20 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
                                 count_of(others, "consumer"), after.queue));
 }
 
+/// For a queue whose roll call is impossible, as it is at a limit on connections. Its workers read
+/// the marker when they declare the queue of the roll call again.
+asio::awaitable<void> announce_without_roll_call(reporter& log, carrier& by, std::string queue) {
+    const std::string address = roll_call_queue_of(queue);
+    const spec::queue::delete_ request{.queue = address};
+    try {
+        co_await by.request(request);
+    } catch (const error& fault) {
+        log.warning(
+            fmt::format("cannot notify the workers of '{}', so they follow within a minute: {}",
+                        queue, fault.what()));
+    }
+}
+
 /// The second roll call is the announcement.
 asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
                                   std::vector<std::string> names, bool pauses) {
@@ -99,8 +113,11 @@ asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
         co_await write_pause(reader.connection(), each, pauses);
     reader.refresh();
     const std::vector<status::queue_status> after = co_await reader.read(names);
-    for (const status::queue_status& each : after)
+    for (const status::queue_status& each : after) {
         report_change(run.log(), each, pauses);
+        if (!each.silent_workers)
+            co_await announce_without_roll_call(run.log(), reader.connection(), each.queue);
+    }
     co_return to_int(exit_code::ok);
 }
 
