@@ -96,7 +96,9 @@ asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
                          "stop its consumers first", exit_code::temporary};
     const table server = co_await on.server_properties();
     const broker_version version = version_of(server);
-    source.is_requeue_free = kind == queue_kind::classic || version >= browse::forgives_returns;
+    const bool is_classic =
+        kind == queue_kind::classic || (traits.is_complete && !traits.is_quorum);
+    source.is_requeue_free = is_classic || version >= browse::forgives_returns;
     source.is_ours = co_await is_used_by_taskwire(on, queue, version);
     co_return std::nullopt;
 }
