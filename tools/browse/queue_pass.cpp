@@ -117,7 +117,7 @@ asio::awaitable<bool> queue_pass::has_alarm() {
     while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
         co_await probe_changed_.wait();
     const bool is_blocked = copies_.is_blocked();
-    if (is_blocked || !*is_returned)
+    if (is_blocked || !*is_returned || plan_.outlet != &copies_) // the outlet needs a connection
         co_await copies_.rest();
     co_return is_blocked;
 }
