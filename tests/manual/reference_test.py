@@ -33,7 +33,8 @@ class Reference(unittest.TestCase):
         self.assert_documented(names, 22, "commands.md", "Environment variables")
 
     def test_each_placeholder(self):
-        self.assert_documented(in_sources("worker/runners/substitution.cpp", r'"(\{\w+\})"'), 4, "commands.md", "Placeholders")
+        self.assert_documented(in_sources("worker/runners/substitution.cpp", r'"(\{\w+\})"'), 4,
+                               "commands.md", "Placeholders")
 
     def test_each_metadata_field(self):
         names = in_sources("worker/runners/metadata.cpp", r'\["(\w+)"\]', r'\badd\(\s*"(\w+)"')

@@ -53,7 +53,8 @@ class Upgrade(ProcessCase):
         self.addCleanup(self.cluster.stop)
         self.broker = self.cluster.url
         gate = Gate(self.folder.name)
-        process = self.start("-v", "--ack-deadline", "1s", "q", "--shell", gate.shell())
+        # The script takes each consumer for one of tasks.
+        process = self.start("-v", "--no-roll-call", "--ack-deadline", "1s", "q", "--shell", gate.shell())
         gate.await_begun()
         return process
 

@@ -156,9 +156,9 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
     using enum input_format;
     out.format = raw.csv ? csv : has_records ? json_records : raw.jsonl ? jsonl : plain;
     if (out.is_structured() && (raw.lines || raw.null || raw.whole || delimited)) {
-        throw usage_error(fmt::format(
-            "{} cannot be combined with --lines, --null, --delimiter or --whole{}",
-            option_of(out.format), raw.csv && delimited ? "; did you mean --separator?" : ""));
+        throw usage_error(
+            fmt::format("{} cannot be combined with --lines, --null, --delimiter or --whole{}",
+                        option_of(out), raw.csv && delimited ? "; did you mean --separator?" : ""));
     }
     check_csv_options(line, out);
     out.suggests_format = !raw.lines;
@@ -173,14 +173,14 @@ void complete_input(const command_line& line, const raw_input& raw, input_option
     }
 }
 
-const char* option_of(input_format format) {
-    switch (format) {
+const char* option_of(const input_options& input) {
+    switch (input.format) {
     case input_format::jsonl:
         return "--jsonl";
     case input_format::csv:
         return "--csv";
     case input_format::json_records:
-        return "--records";
+        return input.records_at.empty() ? "--records" : "--records-at";
     case input_format::plain:
         break;
     }

@@ -28,6 +28,6 @@ option_group record_format_options(input_options& out, raw_input& raw);
 void complete_input(const command_line& line, const raw_input& raw, input_options& out);
 
 /// The option that chooses this format, such as "--csv".
-const char* option_of(input_format format);
+const char* option_of(const input_options& input);
 
 } // namespace taskwire::tools::producer

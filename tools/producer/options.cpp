@@ -194,10 +194,10 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
     if (out.reading.is_structured() && is_data_file(out.queue))
         throw usage_error(
             fmt::format("{0} reads stdin, but '{1}' stands in place of QUEUE: write QUEUE < {1}",
-                        option_of(out.reading.format), out.queue));
+                        option_of(out.reading), out.queue));
     if (out.reading.format != input_format::plain && out.input != input_kind::standard_input)
         throw usage_error(fmt::format("{} reads stdin, and takes no BODY or --file: write < FILE",
-                                      option_of(out.reading.format)));
+                                      option_of(out.reading)));
 }
 
 /// A delayed task waits in queues that lead back to QUEUE.
