@@ -165,7 +165,7 @@ TEST_CASE("a row that may be a header is reported, and an ordinary gap is not") 
               .warnings.starts_with("line 3 becomes a task"));
     CHECK(read_csv("Report,Sales\nname,age\nAnn,3\nBo,4\n")
               .warnings.starts_with("line 2 becomes a task"));
-    CHECK(read_csv("Sales,,May\na,b,c\nx,y,z\n").warnings.starts_with("line 2 becomes a task"));
+    CHECK(read_csv("Sales,,May\na,b,c\nx,y,z\n").tasks.starts_with("line 1: the header could be"));
     CHECK(read_csv("name,age\nAnn,3\n\nBo,4\nCy,5\n").warnings.empty());
     CHECK(read_csv("name,town\n\nAnn,Leeds\n\nBo,Oslo\n").warnings.empty());
 }

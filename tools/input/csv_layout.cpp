@@ -214,6 +214,12 @@ class layout_finder {
             return fail_between(sample.rows.front(), header);
         if (const sample_row* const rival = find_rival_header(table))
             return fail_between(header, *rival);
+        // Only the first column, the index of pandas and R, commonly lacks its name.
+        const auto named = std::span(header.cells).first(header.width());
+        if (options_.columns.empty() && !options_.allows_ragged_rows &&
+            std::ranges::count(named, "") > 0 && !named.front().empty() &&
+            may_have_second_header(table))
+            return fail_between(header, table[1]);
         const sample_row& full = sample.rows[find_first_full_row(sample)];
         if (full.line <= header.line || allows_wider_rows() || has_row_names(table))
             return;
