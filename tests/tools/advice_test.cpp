@@ -1,4 +1,5 @@
 #include <broker/advice.hpp>
+#include <broker/errors.hpp>
 
 #include <asio/error.hpp>
 #include <doctest/doctest.h>

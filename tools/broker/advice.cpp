@@ -1,5 +1,6 @@
 #include <broker/advice.hpp>
 
+#include <broker/errors.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>
 
@@ -10,15 +11,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
 namespace taskwire::tools {
 
 namespace {
-
-constexpr std::string_view channel_limit_text = "number of channels opened";
 
 bool contains(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
@@ -42,18 +40,6 @@ std::string name_between(std::string_view text, std::string_view before,
         return {};
     text.remove_prefix(at + before.size());
     return std::string{text.substr(0, std::min(text.find(after), text.rfind('\'')))};
-}
-
-/// The number that follows `before`.
-std::optional<std::uint64_t> number_after(std::string_view text, std::string_view before) {
-    const std::size_t at = text.find(before);
-    if (at == std::string_view::npos)
-        return std::nullopt;
-    text.remove_prefix(at + before.size());
-    std::uint64_t value = 0;
-    if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc{})
-        return std::nullopt;
-    return value;
 }
 
 advice on_not_found(std::string_view text, const advice_context& context) {
@@ -395,24 +381,6 @@ advice advise(const close_reason& why, const advice_context& context) {
     if (why.code == reply_code::access_refused)
         return on_access_refused(why.text, why.method, context);
     return advise(why.code, why.text, context);
-}
-
-std::optional<std::uint64_t> refused_size(std::string_view text) {
-    return contains(text, "larger than") ? number_after(text, "message size ") : std::nullopt;
-}
-
-bool is_channel_limit(const error& fault) {
-    const close_reason* reason = fault.reason();
-    return reason != nullptr && reason->code == reply_code::not_allowed &&
-           contains(reason->text, channel_limit_text);
-}
-
-bool is_message_refused(const publish_outcome& outcome) {
-    const std::error_code code = outcome.code();
-    return outcome.what() == publish_outcome::kind::refused &&
-           (code == errc::string_too_long || code == errc::name_refused ||
-            code == errc::header_exceeds_frame_max || code == errc::number_not_finite ||
-            refused_size(outcome.text()));
 }
 
 std::string describe_blocked(bool blocked, std::string_view reason) {

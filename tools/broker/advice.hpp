@@ -5,10 +5,7 @@
 
 #include <taskwire/connect_options.hpp>
 #include <taskwire/failure.hpp>
-#include <taskwire/publish_outcome.hpp>
 
-#include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -37,15 +34,6 @@ struct advice {
 advice advise(std::error_code code, std::string_view text, const advice_context& context);
 advice advise(const error& fault, const advice_context& context);
 advice advise(const close_reason& why, const advice_context& context);
-
-/// The size of a message that the broker refused as too large; nothing if `text` tells of none.
-std::optional<std::uint64_t> refused_size(std::string_view text);
-
-/// True if the broker refused a channel because the user, the node or the connection has too many.
-bool is_channel_limit(const error& fault);
-
-/// True if the message itself was refused, so that another try would end the same way.
-bool is_message_refused(const publish_outcome& outcome);
 
 /// `broker paused publishers: low on memory; waiting`, or that publishing goes on.
 std::string describe_blocked(bool blocked, std::string_view reason);

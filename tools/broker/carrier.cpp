@@ -1,6 +1,6 @@
 #include <broker/carrier.hpp>
 
-#include <broker/advice.hpp>
+#include <broker/errors.hpp>
 #include <io/escalate.hpp>
 
 #include <asio/detached.hpp>

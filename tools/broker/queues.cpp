@@ -3,31 +3,12 @@
 #include <broker/advice.hpp>
 #include <broker/queue_stats.hpp>
 
-#include <taskwire/proto/refusal.hpp>
-
 #include <fmt/format.h>
 
 #include <functional>
 #include <utility>
 
 namespace taskwire::tools {
-
-proto::interruption interruption_of(const error& why) {
-    close_reason reason = why.reason() != nullptr ? *why.reason() : close_reason{};
-    reason.code = why.code();
-    return proto::interruption_of(reason);
-}
-
-bool is_away(const error& refusal) {
-    return interruption_of(refusal) == proto::interruption::away;
-}
-
-bool is_channel_error(const error& why) {
-    return why.code() == reply_code::access_refused || why.code() == reply_code::not_found ||
-           why.code() == reply_code::resource_locked ||
-           why.code() == reply_code::precondition_failed ||
-           why.code() == reply_code::content_too_large || why.code() == reply_code::no_consumers;
-}
 
 asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string queue) {
     const channel temporary = co_await on.open_channel();

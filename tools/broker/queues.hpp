@@ -2,6 +2,7 @@
 
 #include <broker/broker_version.hpp>
 #include <broker/carrier.hpp>
+#include <broker/errors.hpp>
 #include <broker/side_channel.hpp>
 #include <cli/shared_options.hpp>
 #include <task_format/queue_counts.hpp>
@@ -9,7 +10,6 @@
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>
-#include <taskwire/proto/subscription.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -23,14 +23,6 @@
 /// *Lifetimes*: arguments are taken by value; a coroutine outlives its caller's temporaries.
 /// *Errors*: throw taskwire::error.
 namespace taskwire::tools {
-
-/// Does nobody answer for this queue, though it is there? Its node is down, and brings it back with
-/// its tasks. RabbitMQ calls that "not found", too, or does not answer in time (since 4.0).
-bool is_away(const error& refusal);
-/// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
-bool is_channel_error(const error& why);
-/// What the error means for a consumer.
-proto::interruption interruption_of(const error& why);
 
 /// Nothing if there is no such queue. Throws if it is away. A zero may mean that a quorum queue has
 /// no leader: what depends on it asks a queue_survey.
