@@ -1,5 +1,6 @@
 #include <producer/producer.hpp>
 
+#include <broker/errors.hpp>
 #include <task_format/queue_plan.hpp>
 #include <units/duration.hpp>
 

@@ -1,6 +1,7 @@
 #include <worker/connections.hpp>
 
 #include <broker/advice.hpp>
+#include <broker/errors.hpp>
 #include <io/wake_up.hpp>
 
 #include <algorithm>
