@@ -93,7 +93,9 @@ nlohmann::ordered_json to_json(const worker_report& report) {
             {"paused", report.is_paused},
             {"queue_unavailable", report.is_queue_unavailable},
             {"oldest_tasks", std::move(tasks)},
-            {"retry_delays_ms", std::move(delays)}};
+            {"retry_delays_ms", std::move(delays)},
+            {"failed_queue", report.failed_queue},
+            {"lease_queues", report.lease_queues}};
 }
 
 std::optional<worker_report> parse_report(std::string_view answer) {
@@ -114,7 +116,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
                          .retried = number("retried"),
                          .failed = number("failed"),
                          .is_paused = member_of(all, "paused") == true,
-                         .is_queue_unavailable = member_of(all, "queue_unavailable") == true};
+                         .is_queue_unavailable = member_of(all, "queue_unavailable") == true,
+                         .failed_queue = text("failed_queue")};
     if (result.id.empty())
         return std::nullopt;
     for (const nlohmann::json& each : member_of(all, "oldest_tasks"))
@@ -125,6 +128,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
     for (const nlohmann::json& each : member_of(all, "retry_delays_ms"))
         if (result.retry_delays.size() < reported_delay_count_max && bounded_number(each) > 0)
             result.retry_delays.emplace_back(bounded_number(each));
+    for (const nlohmann::json& each : member_of(all, "lease_queues"))
+        result.lease_queues.push_back(bounded_text(each));
     return result;
 }
 

@@ -55,6 +55,8 @@ struct worker_report {
     bool is_queue_unavailable = false;
     std::vector<running_task> oldest_tasks = {}; // oldest first
     std::vector<std::chrono::milliseconds> retry_delays = {};
+    std::string failed_queue = {};
+    std::vector<std::string> lease_queues = {};
 };
 
 nlohmann::ordered_json to_json(const worker_report& report);

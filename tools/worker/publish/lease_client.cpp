@@ -32,6 +32,7 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
             for (const std::string& each : step.left) {
                 const spec::queue::delete_ order{.queue = each};
                 co_await by_.request(order);
+                std::erase(declared_, each);
             }
             break;
         }
@@ -52,6 +53,10 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
 /// The name is known also when the broker does not answer: the queue may be there.
 asio::awaitable<void> lease_client::declare(scheduling::lease_answer& answer) {
     const planned_queue plan = plan_lease(queue_, ids_.next(), time_);
+    constexpr std::size_t reported_count_max = 400; // so many names fit into a roll-call answer
+    if (declared_.size() == reported_count_max)
+        declared_.erase(declared_.begin());
+    declared_.push_back(plan.name());
     answer.queue = plan.name();
     co_await tools::declare(by_, plan);
 }
@@ -80,6 +85,7 @@ lease_client::take_oldest(const scheduling::action::lease& step) {
 }
 
 asio::awaitable<std::optional<error>> lease_client::remove(std::string queue) {
+    std::erase(declared_, queue);
     try {
         const spec::queue::delete_ order{.queue = queue};
         co_await by_.request(order);

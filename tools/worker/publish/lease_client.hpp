@@ -11,6 +11,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace taskwire::tools::worker {
 
@@ -29,6 +30,8 @@ class lease_client {
     execute(scheduling::action::lease step, std::shared_ptr<const delivery> task, std::string id);
     /// Deletes the queue of a lease with what is in it. Returns nothing if that is done.
     asio::awaitable<std::optional<error>> remove(std::string queue);
+    /// The lease queues that it has declared and not deleted, up to the newest few hundred.
+    const std::vector<std::string>& queues() const { return declared_; }
 
   private:
     asio::awaitable<void> declare(scheduling::lease_answer& answer);
@@ -43,6 +46,7 @@ class lease_client {
     std::string queue_;
     std::chrono::milliseconds time_;
     reporter& say_;
+    std::vector<std::string> declared_;
 };
 
 } // namespace taskwire::tools::worker

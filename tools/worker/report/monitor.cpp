@@ -271,7 +271,9 @@ worker_report monitor::report_on(std::size_t queue) const {
                          .failed = metrics_.count_of(queue, task_outcome::failed),
                          .is_paused = driver_.tasks().is_paused(queue),
                          .is_queue_unavailable = of.loss || connection_.awaits_queue(of.name),
-                         .retry_delays = options_.retries.delays.times};
+                         .retry_delays = options_.retries.delays.times,
+                         .failed_queue = of.failed,
+                         .lease_queues = of.leases.queues()};
     const auto now = clock::now();
     for (const auto& [number, each] : driver_.tasks().held_tasks()) {
         if (each.queue() != queue)
