@@ -43,5 +43,16 @@ class AdminCase(WorkerCase):
                               check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
         return done.stdout
 
+    def add_user(self, limits, configure):
+        """Returns its URL. `limits` is the content of an Erlang map."""
+        self.rabbitmqctl("eval", f"""U = <<"{self.queue}">>, All = <<".*">>, M = rabbit_auth_backend_internal,
+            M:add_user(U, <<"pw">>, U), M:set_permissions(U, <<"/">>, <<"{configure}">>, All, All, U),
+            M:set_user_limits(U, #{{{limits}}}, U).""")
+        return self.broker.replace("guest:guest", f"{self.queue}:pw")
+
+    def set_policy(self, pattern, definition):
+        self.rabbitmqctl("set_policy", self.queue, pattern, json.dumps(definition))
+        self.addCleanup(self.rabbitmqctl, "clear_policy", self.queue)
+
     def bodies(self, queue=None):
         return [self.take(queue)[2].decode() for _ in range(self.count(queue))]

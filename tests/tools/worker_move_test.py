@@ -49,19 +49,43 @@ class Move(AdminCase):
         self.until_count(200)
         self.assertEqual(sorted(self.bodies() + self.bodies(self.target), key=int), numbers)
 
-    def test_a_target_that_drops_tasks_stops_it(self):
-        self.given(*[b"task"] * 300)
-        for limit, said, left in ((10, "no task is lost", 300), (150, "up to 1 of its oldest", 150)):
-            self.channel.queue_delete(self.target)
-            self.channel.queue_declare(self.target, durable=True, arguments={"x-max-length": limit})
-            self.assertIn(said, self.taskwire("move", self.queue, self.target, expect=75)[1])
-            self.until_count(left)
+    def consume_one(self):
+        consumer = self.connection.channel()
+        consumer.basic_qos(prefetch_count=1)
+        consumer.basic_consume(self.target, lambda *_: None)
 
-    def test_it_says_when_consumers_hide_what_the_target_drops(self):
-        self.given(b"task")
-        self.channel.queue_declare(self.target, durable=True, arguments={"x-max-length": 10})
-        self.connection.channel().basic_consume(self.target, lambda *_: None)
-        self.assertIn("cannot check", self.taskwire("move", self.queue, self.target)[1])
+    def test_a_declared_length_limit_costs_no_task(self):
+        self.given(*[b"task"] * 30)
+        self.channel.queue_declare(self.target, durable=True, arguments={"x-max-length": 7})
+        self.assertIn("limit of 7", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.until_count(23)
+        self.consume_one()
+        self.assertIn("limit of 7", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.until_count(22)
+        self.assertEqual(self.count(self.target), 7)
+
+    def test_a_target_that_drops_tasks_stops_it(self):
+        self.set_policy(f"^{self.target}$", {"max-length": 7})
+        self.given(*[b"task"] * 30)
+        self.channel.queue_declare(self.target, durable=True)
+        for said in ("no task is lost", "up to 1 of its oldest"):
+            self.assertIn(said, self.taskwire("move", self.queue, self.target, expect=75)[1])
+            self.until_count(30)
+
+    def test_it_does_not_outrun_consumers_that_could_hide_a_limit(self):
+        self.given(*[b"task"] * 30)
+        self.channel.queue_declare(self.target, durable=True)
+        self.consume_one()
+        self.assertIn("--unchecked", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.until_count(28)
+        self.assertIn("28 moved", self.taskwire("move", "--unchecked", self.queue, self.target)[1])
+
+    def test_one_connection_without_the_configure_permission_is_enough(self):
+        self.produce(*"abc")
+        self.channel.queue_declare(self.target, durable=True)
+        self.broker = self.add_user('<<"max-connections">> => 1', "^$")
+        self.assertIn("3 moved", self.taskwire("move", self.queue, self.target)[1])
+        self.assertEqual(self.bodies(self.target), list("abc"))
 
     def test_the_origin_and_the_redelivered_mark_survive_a_move_aside_and_back(self):
         self.declare()

@@ -33,13 +33,6 @@ class SideJobCase(AdminCase):
     def consumers(self):
         return self.channel.queue_declare(self.queue, passive=True).method.consumer_count
 
-    def add_user(self, limits, configure):
-        """Returns its URL. `limits` is the content of an Erlang map."""
-        self.rabbitmqctl("eval", f"""U = <<"{self.queue}">>, All = <<".*">>, M = rabbit_auth_backend_internal,
-            M:add_user(U, <<"pw">>, U), M:set_permissions(U, <<"/">>, <<"{configure}">>, All, All, U),
-            M:set_user_limits(U, #{{{limits}}}, U).""")
-        return self.broker.replace("guest:guest", f"{self.queue}:pw")
-
     def start_as_user(self, limits, configure, *arguments):
         usual, self.broker = self.broker, self.add_user(limits, configure)
         worker = self.start(*arguments)

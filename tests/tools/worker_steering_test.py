@@ -146,6 +146,11 @@ class Peek(AdminCase):
         self.assertEqual(self.peek(), "a")
         self.assertEqual(self.work("--exit-when-empty", self.queue, "cat")[0], b"a")
 
+    def test_it_costs_no_crash_on_a_classic_queue(self):
+        self.produce("--queue-type", "classic", *"ab")
+        self.assertEqual(self.peek(), "ab")
+        self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"ab")
+
     def test_messages_of_another_application_are_not_rewritten(self):
         self.channel.confirm_delivery()
         self.channel.queue_declare(self.failed, durable=True)
@@ -215,6 +220,8 @@ class Purge(AdminCase):
 
 
 class Wait(AdminCase):
+    rungs_ms = (1_800_000,)
+
     def start_waiting(self, **options):
         process = subprocess.Popen(self.program("wait", self.queue), **({"stderr": subprocess.PIPE} | options))
         self.addCleanup(self.end, process)
@@ -239,6 +246,45 @@ class Wait(AdminCase):
         self.taskwire("wait", "--timeout", "2s", self.queue, expect=75)
         gate.let_go()
         self.taskwire("wait", self.queue)
+
+    def test_the_lease_of_a_killed_worker_keeps_it_waiting(self):
+        gate = self.gate()
+        self.produce("task")
+        other = self.queue + "-other"  # with several queues, a worker takes leases on every broker
+        self.channel.queue_declare(other, durable=True)
+        self.addCleanup(self.channel.queue_delete, other)
+        worker = self.start("-v", "--ack-deadline", "1s", "--queue", f"{self.queue},{other}", "--shell", gate.shell())
+        self.hear(worker, "has the task now")
+        foreign = self.connection.channel()  # its warning shows that wait has asked the worker
+        for _ in range(3):
+            foreign.basic_consume(self.queue, lambda *_: None)
+        waiting = self.start_waiting()
+        self.hear(waiting, "may hold tasks")
+        report, = self.status("--within", "3s")["workers"]
+        worker.kill()
+        foreign.close()
+        self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 3)
+        self.channel.queue_delete(*report["lease_queues"])
+        self.finish(waiting, 0)
+
+    def test_it_finds_the_retry_of_a_worker_that_has_left_and_so_does_purge(self):
+        self.produce("task")
+        self.work("--once", "--retry", "30m", self.queue, "false")
+        self.taskwire("wait", "--timeout", "3s", self.queue, expect=75)
+        self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "-y", self.queue)[1])
+
+    def test_it_checks_the_failed_queue_that_a_worker_uses(self):
+        dead = self.queue + "-dead"
+        self.addCleanup(self.channel.queue_delete, dead)
+        self.produce("task")
+        self.start("--retry", "none", "--failed-queue", dead, self.queue, "false")
+        self.assertIn(f"'{dead}' holds 1", self.taskwire("wait", self.queue, expect=1)[1])
+
+    def test_three_connections_are_enough_for_it_and_a_worker(self):
+        self.produce("task")
+        self.broker = self.add_user('<<"max-connections">> => 3', ".*")
+        self.hear(self.start("--retry", "none", self.queue, "false"), "moved to")
+        self.taskwire("wait", "--timeout", "20s", self.queue, expect=1)
 
     def test_a_consumer_that_does_not_answer_keeps_it_waiting(self):
         self.produce()
@@ -282,6 +328,55 @@ class Delete(AdminCase):
         self.channel.queue_delete(self.queue)
         self.taskwire("delete", "-y", "--failed-queue", shared, self.queue)
         self.assertEqual((self.exists(self.failed), self.exists(shared)), (False, True))
+
+    def test_the_failed_tasks_of_other_queues_stay(self):
+        self.produce("own")
+        self.work("--once", "--retry", "none", self.queue, "false", expect=1)
+        self.taskwire("producer", self.failed, "of unknown origin")
+        self.publish(b"other", headers={"task-queue": "other"})
+        self.until_count(1)
+        self.taskwire("move", self.queue, self.failed)
+        self.assertRegex(self.taskwire("delete", "-y", self.queue)[1], r"(?s)stays.* 1 failed.*\.lease\.\*")
+        self.until_count(2, self.failed)
+        self.assertEqual(self.bodies(self.failed), ["of unknown origin", "other"])
+
+    def test_a_failed_queue_with_only_its_own_tasks_goes(self):
+        self.produce("failed", "rejected")
+        self.work("--once", "--retry", "none", self.queue, "false", expect=1)
+        self.until_count(1)
+        self.channel.basic_reject(self.channel.basic_get(self.queue)[0].delivery_tag, requeue=False)
+        self.until_status(failed=2, consumers=0)
+        self.assertIn("2 failed", self.taskwire("delete", "-y", self.queue)[1])
+        self.assertFalse(self.exists(self.failed))
+
+    def test_it_refuses_a_part_of_a_queue_that_exists(self):
+        self.produce("--delay", "1h", "later")
+        for part in (self.rung(3_600_000), self.failed):
+            self.assertIn("belongs to", self.taskwire("delete", "-y", part, expect=78)[1])
+        self.channel.queue_delete(self.queue)
+        self.taskwire("delete", "-y", self.rung(3_600_000))
+
+    def test_a_long_name_that_is_not_ascii_works_in_all_commands(self):
+        self.queue += "ü" * 114
+        self.given(b"task")
+        self.assertIn("task", self.taskwire("peek", self.queue)[0])
+        self.until_count(1)
+        self.take()
+        self.taskwire("wait", self.queue)
+        self.taskwire("delete", "-y", self.queue)
+        self.taskwire("peek", self.queue, expect=78)
+
+    @needs_terminal
+    def test_it_deletes_no_more_tasks_than_it_has_shown(self):
+        self.given(b"shown")
+        keyboard, stdin = pty.openpty()
+        deleting = subprocess.Popen(self.program("delete", self.queue), stdin=stdin, stderr=subprocess.PIPE)
+        self.addCleanup(self.end, deleting)
+        self.hear(deleting, "TASKS")
+        self.publish(b"new")
+        os.write(keyboard, b"y\n")
+        self.finish(deleting, 75)
+        self.assertEqual(self.count(), 2)
 
     def test_it_refuses_while_a_worker_is_connected_even_without_a_consumer(self):
         self.produce("task")

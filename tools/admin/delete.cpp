@@ -1,22 +1,20 @@
 #include <admin/commands.hpp>
 
-#include <admin/queue_kind.hpp>
-#include <admin/session.hpp>
+#include <admin/work_queue_pass.hpp>
 #include <broker/pause_marker.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/schedule_queue.hpp>
 #include <browse/queue_pass.hpp>
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
+#include <task_format/headers.hpp>
 #include <task_format/task_parser.hpp>
-#include <task_format/usual_retry_times.hpp>
 
 #include <fmt/format.h>
 
 #include <unistd.h>
 
 #include <algorithm>
-#include <iterator>
 #include <set>
 
 namespace taskwire::tools::admin {
@@ -30,6 +28,7 @@ constexpr std::chrono::milliseconds search_silence_max{1'000};
 struct delete_options {
     shared_options shared;
     status::reader_options reader = {.retries = {}, .counts_leftovers = true};
+    bool takes_schedules = false;
     bool is_confirmed = false;
 };
 
@@ -41,10 +40,10 @@ command_help delete_help() {
                      {"taskwire delete -y mails", "does not ask"},
                      {"taskwire delete --retry 7s mails", "if the workers had unusual delays"}},
         .description =
-            {"This deletes QUEUE with its tasks, its failed, retry and lease queues, its pause "
-             "marker and the state of its schedules. "
-             "It refuses while workers or other consumers are connected. A failed queue "
-             "with another name than QUEUE.failed stays, because other queues may share it.",
+            {"This deletes QUEUE with its tasks, its failed, retry and lease queues and its pause "
+             "marker. It refuses while workers or other consumers are connected.",
+             "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
+             "come from QUEUE, and a failed queue with another name always stays.",
              "AMQP cannot list queues. Retry queues are found if their delay is a round number or "
              "is in --retry. The lease queue of a killed worker is found once its task has "
              "returned to QUEUE."},
@@ -57,21 +56,25 @@ command_help delete_help() {
 }
 
 command_table table_of(delete_options& out) {
-    return make_table("delete", delete_help(),
-                      with_reader_options({{"-y,--yes", takes::nothing(out.is_confirmed),
-                                            "Do not ask for confirmation"}},
-                                          out.reader),
-                      out.shared);
+    return make_table(
+        "delete", delete_help(),
+        with_reader_options(
+            {{"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"},
+             {"--schedules", takes::nothing(out.takes_schedules),
+              "Also delete the state of its schedules",
+              "A queue that has schedules is not deleted without this option. Stop the schedulers "
+              "first: this command cannot see them."}},
+            out.reader),
+        out.shared);
 }
 
-/// The queues to delete, with their counts. The work queue is the last, so that a run that fails
-/// leaves no tasks that wait to return to a missing queue.
+/// The queues to delete, with their counts.
 std::vector<text_row> parts_of(const status::queue_status& of) {
     std::vector<text_row> result;
     result.reserve(of.retry_queues.size() + 2);
     for (const auto& [name, count] : of.retry_queues)
         result.push_back({name, status::spell_count(count)});
-    if (of.has_failed_queue)
+    if (!of.failed_queues.empty())
         result.push_back({failed_queue_of(of.queue), status::spell_count(of.failed)});
     if (!of.problem)
         result.push_back({of.queue, status::spell_count(of.ready)});
@@ -101,13 +104,16 @@ asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status
         const bool is_ours = difference.empty();
         co_return is_ours;
     } catch (const error& why) {
-        if (!is_channel_error(why) || is_away(why))
+        const bool has_overflowed =
+            why.code() == reply_code::internal_error && refusal_may_overflow(name, by.broker());
+        if (!has_overflowed && (!is_channel_error(why) || is_away(why)))
             throw;
     }
     co_return false;
 }
 
-std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool has_schedule) {
+std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool has_schedule,
+                                           const delete_options& options) {
     const bool has_leftovers = of.state == status::queue_state::missing &&
                                (of.is_paused == true || has_schedule || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
@@ -121,16 +127,39 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool 
                       "stop them first; taskwire status lists the workers", exit_code::temporary};
     if (!of.notes.empty())
         return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
+    if (has_schedule && !options.takes_schedules)
+        return advice{fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
+                                  "may still be running",
+                                  of.queue),
+                      "stop each taskwire schedule for this queue, then add --schedules",
+                      exit_code::temporary};
     return std::nullopt;
 }
 
+std::uint64_t task_count_of(const status::queue_status& of) {
+    return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
+}
+
+asio::awaitable<std::optional<advice>> check_for_owner(carrier& by, std::string queue) {
+    const std::string owner = owner_of(queue);
+    if (owner.empty())
+        co_return std::nullopt;
+    const auto counts = co_await read_counts(by, owner);
+    if (!counts)
+        co_return std::nullopt;
+    co_return advice{
+        fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
+        "taskwire purge deletes tasks, and taskwire topology --prune deletes unused retry queues",
+        exit_code::configuration};
+}
+
 /// A lease queue has a random name, which only its task knows. This consumes the tasks.
-asio::awaitable<std::set<std::string>> find_lease_queues(client on, std::string queue,
-                                                         std::uint64_t ready) {
+asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connect_options& to,
+                                                         std::string queue, std::uint64_t ready) {
     std::set<std::string> result;
     if (ready == 0 || ready > searched_count_max)
         co_return result;
-    const queue_kind kind = co_await read_queue_kind(on, queue);
+    const queue_kind kind = co_await read_queue_kind(on, queue, to);
     if (kind == queue_kind::stream)
         co_return result;
     consumer_options options;
@@ -165,46 +194,130 @@ asio::awaitable<void> delete_one(carrier& by, std::string queue) {
     co_await by.request(order);
 }
 
-asio::awaitable<void> delete_parts(session& run, carrier& by, const status::queue_status& of) {
-    const std::vector<text_row> parts = parts_of(of);
-    for (const text_row& each : parts)
-        co_await require_deletable(by, each.front());
+/// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
+/// missing queue.
+asio::awaitable<void> delete_work_queue(session& run, carrier& by, const status::queue_status& of) {
+    co_await by.rest(); // connections may be limited
     const client on = co_await browse::open_client(run.executor(), run.broker());
     const std::set<std::string> leases =
-        co_await find_lease_queues(on, of.queue, of.ready.value_or(0));
+        co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
     co_await browse::close_client(on);
     for (const std::string& each : leases)
         co_await delete_one(by, each);
-    for (const text_row& each : parts)
-        co_await delete_one(by, each.front());
+    for (const auto& each : of.retry_queues)
+        co_await delete_one(by, each.first);
+    if (!of.problem)
+        co_await delete_one(by, of.queue);
     if (of.is_paused == true)
         co_await write_pause(by, of.queue, false);
 }
 
+/// A worker records the queue in which a task has failed, and the broker does so for a dead letter.
+bool has_failed_in(const delivery& task, const std::string& queue) {
+    if (const std::string source = source_queue_of(task); !source.empty())
+        return source == queue;
+    const auto death =
+        task.headers().find(std::string(broker_headers::first_death_prefix) + "queue");
+    const std::string source(death ? death->as_string().value_or("") : "");
+    return source == queue || owner_of(source) == queue;
+}
+
+struct failed_counts {
+    std::uint64_t deleted = 0;
+    std::uint64_t kept = 0;
+};
+
+asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::string& queue,
+                                       failed_counts& counts, browse::read_task task) {
+    if (has_failed_in(task.message, queue)) {
+        ++counts.deleted;
+        pass.reader().acknowledge(task.where, [](settle_result) {});
+    } else {
+        ++counts.kept;
+        pass.keep(std::move(task));
+    }
+    co_return;
+}
+
+/// Deletes the failed tasks of this queue, and the failed queue unless others use it.
+asio::awaitable<int> delete_failed_queue(session& run, carrier& by, const status::queue_status& of,
+                                         failed_counts& counts) {
+    const std::string name = failed_queue_of(of.queue);
+    if (of.failed != 0U) {
+        co_await by.rest();
+        browse::queue_pass pass(run.executor(), run.broker(), run.log());
+        const browse::pass_plan plan{.queue = name,
+                                     .on_alarm = browse::alarm_rule::requeue,
+                                     .visit =
+                                         std::bind_front(sort_failed_task, std::ref(pass),
+                                                         std::cref(of.queue), std::ref(counts))};
+        const client none;
+        const int exit_status = co_await pass_over(run, none, pass, plan, requeue_foreign_messages);
+        if (exit_status != 0)
+            co_return exit_status;
+    }
+    const auto left = co_await read_counts(by, name);
+    if (counts.kept > 0 || (left && (left->ready > 0 || left->consumers > 0)))
+        run.log().warning(fmt::format("'{}' stays, because it has a reader, or tasks that may "
+                                      "belong to other queues; to remove it: taskwire delete {}",
+                                      name, shell_operands({name})));
+    else
+        co_await delete_one(by, name);
+    co_return to_int(exit_code::ok);
+}
+
+asio::awaitable<int> delete_parts(session& run, carrier& by, const status::queue_status& of,
+                                  bool has_schedule) {
+    const std::vector<text_row> parts = parts_of(of);
+    for (const text_row& each : parts)
+        co_await require_deletable(by, each.front());
+    run.start_change("the queues may still be deleted; run the command again to delete the rest");
+    co_await delete_work_queue(run, by, of);
+    if (has_schedule)
+        co_await delete_one(by, schedule_queue_of(of.queue));
+    failed_counts failed;
+    int exit_status = to_int(exit_code::ok);
+    if (!of.failed_queues.empty())
+        exit_status = co_await delete_failed_queue(run, by, of, failed);
+    run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
+                                of.queue, status::spell_count(of.ready.value_or(0)),
+                                status::spell_count(of.waiting),
+                                status::spell_count(failed.deleted)));
+    run.log().info(fmt::format(
+        "AMQP cannot list queues: after a killed worker or an unusual --retry, check rabbitmqctl "
+        "list_queues for '{0}.lease.*' and '{0}.retry.*', and delete those by name",
+        of.queue));
+    co_return exit_status;
+}
+
 asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
-                                  std::vector<std::string> names, bool is_confirmed) {
+                                  std::vector<std::string> names, const delete_options& options) {
+    carrier& by = reader.connection();
+    std::optional<advice> obstacle = co_await check_for_owner(by, names.front());
+    if (obstacle)
+        co_return run.fail(*obstacle);
     std::vector<status::queue_status> found = co_await reader.read(names);
-    const bool has_schedule = co_await has_schedule_queue(reader.connection(), found.front());
-    if (!is_confirmed && !obstacle_to_deleting(found.front(), has_schedule)) {
+    const bool has_schedule = co_await has_schedule_queue(by, found.front());
+    const std::uint64_t shown = task_count_of(found.front());
+    if (!options.is_confirmed && !obstacle_to_deleting(found.front(), has_schedule, options)) {
         const std::string question =
             render_parts(found.front(), has_schedule) + "\ndelete these queues with their tasks?";
         const bool is_wanted = co_await run.confirm_deletion(question);
         if (!is_wanted)
             co_return to_int(exit_code::failed_tasks);
-        reader.refresh(); // a worker may have started meanwhile
+        reader.refresh(); // a worker or a producer may have started meanwhile
         found = co_await reader.read(names);
     }
     const status::queue_status& of = found.front();
-    if (const std::optional<advice> obstacle = obstacle_to_deleting(of, has_schedule))
+    obstacle = obstacle_to_deleting(of, has_schedule, options);
+    if (!obstacle && task_count_of(of) > shown)
+        obstacle = {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
+                                status::count_of(task_count_of(of), "task"), shown),
+                    "stop its producers first", exit_code::temporary};
+    if (obstacle)
         co_return run.fail(*obstacle);
-    run.start_change("the queues may still be deleted; run the command again to delete the rest");
-    co_await delete_parts(run, reader.connection(), of);
-    if (has_schedule) // last, or a running scheduler would declare it again
-        co_await delete_one(reader.connection(), schedule_queue_of(of.queue));
-    run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
-                                of.queue, status::spell_count(of.ready.value_or(0)),
-                                status::spell_count(of.waiting), status::spell_count(of.failed)));
-    co_return to_int(exit_code::ok);
+    const int exit_status = co_await delete_parts(run, by, of, has_schedule);
+    co_return exit_status;
 }
 
 } // namespace
@@ -220,10 +333,9 @@ int run_delete(const invocation& call) {
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
         run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
-    std::ranges::copy(usual_retry_times(), std::back_inserter(options.reader.retries.times));
-    status::status_reader reader(run.executor(), run.broker(), options.reader);
-    return run.run(delete_queue(run, reader, *queues, options.is_confirmed),
-                   [&] { reader.close(); });
+    status::status_reader reader(run.executor(), run.broker(),
+                                 status::with_usual_retries(options.reader));
+    return run.run(delete_queue(run, reader, *queues, options), [&] { reader.close(); });
 }
 
 command_table delete_table() {

@@ -24,6 +24,7 @@ struct move_options {
     shared_options target; // only its URL
     status::reader_options reader;
     std::optional<std::uint64_t> count;
+    bool is_unchecked = false;
 
     bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
 };
@@ -39,7 +40,10 @@ command_help move_help() {
             {"Each task is removed from FROM only after the broker has confirmed it in TO. If this "
              "command is killed, some tasks can be in both queues, but none is lost. It moves the "
              "tasks that are ready when it starts, with their properties and headers.",
-             "It stops if TO refuses or discards tasks. Delayed tasks and retries stay behind, and "
+             "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
+             "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
+             "at a time, and no faster than its consumers take them.",
+             "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
              "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
              "QUEUE retry instead."},
@@ -54,6 +58,8 @@ command_table table_of(move_options& out) {
     std::vector<option> options = with_reader_options(
         {{"-n,--limit", takes::number(out.count), "Move at most N tasks"},
          {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
+         {"--unchecked", takes::nothing(out.is_unchecked),
+          "Assume that TO has no limit that drops tasks"},
          {"--to-url", takes::texts("URL", out.target.urls),
           "Destination broker (default: the same as --url)",
           "Options such as --cacert apply only to FROM. Use the URL's parameters for TO."},
@@ -74,14 +80,6 @@ void note_delivery(table& headers, const delivery& task) {
         headers.erase(redelivered_header).append(redelivered_header, true);
 }
 
-/// Workers would count a requeue as a crash. Other messages are better left as they are.
-std::optional<advice> requeue_foreign_messages(const source_queue& source,
-                                               browse::pass_plan& plan) {
-    if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
-        plan.keeping.copy = nullptr;
-    return std::nullopt;
-}
-
 /// *Lifetimes*: what it gets by reference is borrowed.
 class mover {
   public:
@@ -96,16 +94,22 @@ class mover {
         std::optional<queue_type> new_type;
         if (options_.shared.create)
             new_type = options_.shared.type;
+        const client source = co_await browse::open_client(session_.executor(), session_.broker());
+        const client shared = options_.has_target_broker() ? client() : source;
         try {
-            co_await target_.open(new_type);
+            co_await target_.open(shared, new_type);
         } catch (const error& fault) {
             advice problem = advise(fault, target_.context());
             if (fault.code() == reply_code::not_found && !is_away(fault))
                 problem.remedy = "check the name, or add --create";
-            co_return session_.fail(problem);
+            problem_ = problem;
+        }
+        if (problem_) {
+            co_await browse::close_client(source);
+            co_return session_.fail(*problem_);
         }
         int exit_status =
-            co_await pass_over(session_, pass_, make_plan(), requeue_foreign_messages);
+            co_await pass_over(session_, source, pass_, make_plan(), requeue_foreign_messages);
         target_.close();
         if (problem_)
             exit_status = std::max(exit_status, session_.fail(*problem_));
@@ -134,12 +138,19 @@ class mover {
     }
 
     asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
+        std::optional<advice> obstacle;
         try {
             if (room_ == 0)
                 room_ = co_await target_.start_group();
-            co_await publish(task);
+            if (room_ == 0)
+                obstacle = target_.explain_lack_of_room();
+            else
+                co_await publish(task);
         } catch (const error& fault) {
-            stop(advise(fault, target_.context()));
+            obstacle = advise(fault, target_.context());
+        }
+        if (obstacle) {
+            stop(*obstacle);
             pass_.keep(std::move(*task));
             co_return;
         }
@@ -227,7 +238,8 @@ class mover {
     }
 
     asio::awaitable<void> report_waiting_tasks() {
-        status::status_reader reader(session_.executor(), session_.broker(), options_.reader);
+        status::status_reader reader(session_.executor(), session_.broker(),
+                                     status::with_usual_retries(options_.reader));
         const std::vector<std::string> names(1, from_);
         std::vector<status::queue_status> found(1);
         try {
@@ -280,7 +292,7 @@ int run_move(const invocation& call) {
                        options.has_target_broker()
                            ? resolve(options.target, call.command, "--to-url")
                            : run.broker(),
-                       to);
+                       to, options.is_unchecked);
     mover tasks(run, options, from, target);
     return run.run(tasks.move(), [&] { target.close(); });
 }

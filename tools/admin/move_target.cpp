@@ -1,10 +1,12 @@
 #include <admin/move_target.hpp>
 
-#include <admin/queue_kind.hpp>
+#include <broker/pause_marker.hpp>
 #include <broker/queue_stats.hpp>
+#include <broker/queue_traits.hpp>
 #include <browse/queue_pass.hpp>
 #include <status/status_text.hpp>
 
+#include <asio/detached.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,8 +18,10 @@ namespace taskwire::tools::admin {
 namespace {
 
 constexpr std::uint32_t group_size_max = 100;
-constexpr std::uint32_t small_group_size = 10;
-constexpr std::uint32_t short_length_max = 1'000;
+constexpr std::uint64_t slow_single_count = 500;
+constexpr std::chrono::milliseconds room_pause{20};
+/// For the whole move, because the source's workers cannot see the tasks that it holds meanwhile.
+constexpr std::chrono::seconds room_wait_max{3};
 /// A count can lag behind a confirm, and a worker that has just started is not visible at once.
 constexpr std::chrono::milliseconds length_pause{100};
 constexpr int length_read_count_max = 10;
@@ -31,48 +35,114 @@ connect_options with_alarm_reports(connect_options to, reporter& log) {
 
 } // namespace
 
-move_target::move_target(session& run, connect_options to, std::string queue)
+move_target::move_target(session& run, connect_options to, std::string queue, bool is_unchecked)
     : session_(run),
       queue_(std::move(queue)),
       context_(make_advice_context(run.log().tool(), to, queue_)),
       by_(run.executor(), to),
-      outlet_(run.executor(), with_alarm_reports(std::move(to), run.log())) {}
+      outlet_(run.executor(), with_alarm_reports(std::move(to), run.log())),
+      is_unchecked_(is_unchecked) {}
 
-asio::awaitable<void> move_target::open(std::optional<queue_type> new_type) {
+asio::awaitable<void> move_target::open(client on, std::optional<queue_type> new_type) {
+    if (!on) {
+        own_client_ = co_await browse::open_client(session_.executor(), by_.broker());
+        on = own_client_;
+    }
+    for (carrier* const each : {&by_, &outlet_})
+        each->on_connection_limit([on] { return on; });
     co_await by_.ready();
+    bool is_missing = false;
     try {
         co_await read_length();
-        co_await look_for_workers();
-        co_return;
     } catch (const error& fault) {
         // A user may be allowed to publish to a queue without being allowed to count its tasks.
-        is_checkable_ = fault.code() != reply_code::access_refused;
-        if (is_checkable_ && (!new_type || fault.code() != reply_code::not_found || is_away(fault)))
+        may_count_ = fault.code() != reply_code::access_refused;
+        is_missing = fault.code() == reply_code::not_found && !is_away(fault);
+        if (may_count_ && !(is_missing && new_type))
             throw;
     }
-    if (!is_checkable_) {
-        session_.log().warning(fmt::format(
-            "cannot check that '{}' keeps all tasks: no permission to count them", queue_));
-    } else if (new_type) {
+    if (is_missing && new_type) {
         const planned_queue plan = plan_work_queue(queue_, *new_type, failed_queue_of(queue_));
         co_await create_failed_queue(by_, failed_queue_of(queue_));
         co_await declare(by_, plan);
     }
+    if (may_count_ && !is_unchecked_) {
+        co_await inspect(on);
+        co_await look_for_workers();
+    }
 }
 
-/// Limits are round numbers, so a group ends at each of those, and a single task tries to pass it.
+void move_target::close() {
+    by_.close();
+    outlet_.close();
+    if (const client own = std::exchange(own_client_, {}))
+        own.close(asio::detached);
+}
+
+asio::awaitable<void> move_target::inspect(client on) {
+    const planned_queue usual =
+        plan_work_queue(queue_, queue_type::quorum, failed_queue_of(queue_));
+    const queue_inspection found = co_await inspect_queue(by_, usual);
+    if (const auto overflow = found.arguments.find("x-overflow"))
+        rejects_when_full_ = overflow->as_string().value_or("").starts_with("reject-publish");
+    if (const auto limit = found.arguments.find("x-max-length"))
+        limit_ = limit->as_integer();
+    if (!found.may_be_stream)
+        co_return;
+    try {
+        const queue_kind kind = co_await read_queue_kind(on, queue_, by_.broker());
+        is_unchecked_ = kind == queue_kind::stream; // its count lags by seconds
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+}
+
+std::uint32_t move_target::room() const {
+    if (rejects_when_full_)
+        return group_size_max;
+    if (limit_ || has_readers_)
+        return static_cast<std::uint32_t>(
+            std::clamp<std::int64_t>(limit_.value_or(length_max_) - length_, 0, group_size_max));
+    return length_ == 0 ? group_size_max : 1; // if empty, it can drop only what the source has
+}
+
 asio::awaitable<std::uint32_t> move_target::start_group() {
-    if (!is_checkable_)
+    if (is_unchecked_)
         co_return std::numeric_limits<std::uint32_t>::max();
+    if (!may_count_)
+        co_return 0;
+    wake_up pause(session_.executor());
     length_ = co_await read_length();
-    if (length_ == 0) // it can drop only tasks that the source still has
-        co_return group_size_max;
-    const std::uint32_t step = length_ < short_length_max ? small_group_size : group_size_max;
-    co_return length_ % step == 0 ? 1 : step - (length_ % step);
+    for (; room() == 0 && has_readers_ && waited_ < room_wait_max; waited_ += room_pause) {
+        co_await pause.wait_for(room_pause);
+        length_ = co_await read_length();
+    }
+    is_group_safe_ = rejects_when_full_ || limit_ || has_readers_;
+    if (room() == 1 && !limit_ && ++single_count_ == slow_single_count)
+        session_.log().info(fmt::format("moving one task at a time, in case '{}' has a length "
+                                        "limit; if it has none, --unchecked is faster",
+                                        queue_));
+    co_return room();
+}
+
+advice move_target::explain_lack_of_room() const {
+    if (limit_)
+        return {fmt::format("'{}' has reached its length limit of {}, and would drop its oldest "
+                            "tasks; no task is lost",
+                            queue_, *limit_),
+                "run the command again when it has room", exit_code::temporary};
+    return {fmt::format(
+                "cannot know whether '{}' would drop further tasks, because {}; no task is lost",
+                queue_,
+                may_count_ ? "its consumers hide a length limit" : "the user may not count them"),
+            fmt::format("{} --unchecked if it has no length limit or rejects tasks when it is full",
+                        may_count_ ? "stop its consumers, or add" : "add"),
+            exit_code::temporary};
 }
 
 asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t confirmed_count) {
-    if (!is_checkable_ || confirmed_count == 0)
+    if (is_unchecked_ || confirmed_count == 0)
         co_return std::nullopt;
     const std::uint32_t expected = length_ + confirmed_count;
     std::uint32_t length = 0;
@@ -86,28 +156,31 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
             break;
         co_await pause.wait_for(length_pause);
     }
-    is_checkable_ = false;
-    const bool is_suspect = co_await may_discard();
-    if (is_suspect && has_readers_)
-        session_.log().warning(fmt::format("cannot check that '{}' keeps all tasks, because it has "
-                                           "consumers; a length limit would drop tasks unnoticed",
-                                           queue_));
-    if (!is_suspect || has_readers_)
+    if (has_readers_ && is_group_safe_)
         co_return std::nullopt;
+    const std::string kept =
+        fmt::format("the source queue keeps the last {}, which may now be in both queues",
+                    status::count_of(confirmed_count, "task"));
+    if (has_readers_)
+        co_return advice{
+            fmt::format(
+                "cannot know whether '{}' has dropped tasks, because a consumer has started",
+                queue_),
+            kept, exit_code::temporary};
     const std::uint32_t lost = std::min(expected - length, length_);
     co_return advice{
         fmt::format("'{}' discards tasks: it has {} instead of {}, and no consumer; {}", queue_,
                     length, expected,
                     lost == 0 ? "no task is lost"
                               : fmt::format("up to {} of its oldest are lost", lost)),
-        fmt::format("remove its length limit or TTL, or set its overflow to reject-publish; the "
-                    "source queue keeps the last {}, which may now be in both queues",
-                    status::count_of(confirmed_count, "task")),
+        "remove its length limit or TTL, or set its overflow to reject-publish; " + kept,
         exit_code::temporary};
 }
 
 asio::awaitable<std::uint32_t> move_target::read_length() {
-    const queue_counts counts = co_await read_queue_counts(by_, queue_);
+    const side_channel on(by_);
+    const queue_counts counts = co_await read_queue_counts(on, queue_);
+    length_max_ = std::max(length_max_, counts.ready);
     has_readers_ = has_readers_ || counts.consumers > 0;
     co_return counts.ready;
 }
@@ -115,33 +188,18 @@ asio::awaitable<std::uint32_t> move_target::read_length() {
 /// Workers that poll are no consumers, but they have a queue for the roll call.
 asio::awaitable<void> move_target::look_for_workers() {
     const std::string address = roll_call_queue_of(queue_);
-    if (has_readers_ || address.size() > short_string_size_max)
+    if (has_readers_)
         co_return;
     try {
-        co_await read_queue_counts(by_, address);
-        has_readers_ = true;
+        const auto listeners = co_await read_counts(by_, address);
+        has_readers_ = listeners.has_value();
+        if (has_readers_) {
+            const bool is_paused = co_await read_pause(by_, queue_);
+            has_readers_ = !is_paused;
+        }
     } catch (const error& fault) {
         if (!is_channel_error(fault))
             throw;
-    }
-}
-
-/// False if a shortfall has a better explanation: a stream's count lags by seconds, and a queue
-/// that taskwire has declared rejects tasks when it is full, so its readers have taken them.
-asio::awaitable<bool> move_target::may_discard() {
-    try {
-        const client on = co_await browse::open_client(session_.executor(), by_.broker());
-        const queue_kind kind = co_await read_queue_kind(on, queue_);
-        co_await browse::close_client(on);
-        if (kind == queue_kind::stream || !has_readers_)
-            co_return kind != queue_kind::stream;
-        const planned_queue plan = plan_work_queue(
-            queue_, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
-            failed_queue_of(queue_));
-        const std::string difference = co_await declare(by_, plan);
-        co_return !difference.empty();
-    } catch (const error&) { // for example a missing permission
-        co_return true;
     }
 }
 

@@ -8,33 +8,39 @@
 
 namespace taskwire::tools::admin {
 
-/// The queue that `move` fills. A full queue can confirm a task and drop its oldest one, and only
-/// its length reveals that. So tasks go in groups, and the queue must grow by each group, unless
-/// somebody reads it.
+/// The queue that `move` fills. A full queue can confirm a task and drop its oldest one. So tasks
+/// go in groups, whose size depends on what is known:
+///
+/// - A queue that is declared to reject tasks when it is full takes any group.
+/// - A queue that is declared with a length limit is filled up to that limit.
+/// - Any other queue may have a limit from a policy, which only its length reveals. Without readers
+///   it gets single tasks, and must grow by each. With readers its growth proves nothing, so it
+///   never gets longer than it has been.
+///
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error.
 class move_target {
   public:
-    move_target(session& run, connect_options to, std::string queue);
+    move_target(session& run, connect_options to, std::string queue, bool is_unchecked);
 
-    /// Checks that the queue exists, or creates it if there is a `new_type`.
-    asio::awaitable<void> open(std::optional<queue_type> new_type);
-    /// Returns how many tasks the group may have.
+    /// Checks that the queue exists, or creates it if there is a `new_type`. `on` is a client of
+    /// the target's broker, or null.
+    asio::awaitable<void> open(client on, std::optional<queue_type> new_type);
+    /// Returns how many tasks the group may have; 0 if no further task is safe.
     asio::awaitable<std::uint32_t> start_group();
+    advice explain_lack_of_room() const;
     /// Returns the problem if the queue has discarded tasks since start_group().
     asio::awaitable<std::optional<advice>> check_group(std::uint32_t confirmed_count);
 
     const std::string& name() const { return queue_; }
     const advice_context& context() const { return context_; }
     carrier& outlet() { return outlet_; }
-    void close() {
-        by_.close();
-        outlet_.close();
-    }
+    void close();
 
   private:
     asio::awaitable<std::uint32_t> read_length();
     asio::awaitable<void> look_for_workers();
-    asio::awaitable<bool> may_discard();
+    asio::awaitable<void> inspect(client on);
+    std::uint32_t room() const;
 
     session& session_;
     std::string queue_;
@@ -42,8 +48,16 @@ class move_target {
     carrier by_;               // for questions, which an alarm would block on the outlet
     carrier outlet_;           // for tasks
     std::uint32_t length_ = 0; // before the group
+    client own_client_;
+    std::uint32_t length_max_ = 1;        // that it has held; every queue holds one task
+    std::optional<std::int64_t> limit_;   // as declared
+    std::chrono::milliseconds waited_{0}; // for room
+    std::uint64_t single_count_ = 0;      // of groups with one task
+    bool rejects_when_full_ = false;
     bool has_readers_ = false;
-    bool is_checkable_ = true;
+    bool is_group_safe_ = false; // also if readers take some of it
+    bool may_count_ = true;
+    bool is_unchecked_;
 };
 
 } // namespace taskwire::tools::admin

@@ -40,10 +40,10 @@ command_table table_of(peek_options& out) {
                      {"taskwire peek --json mails | jq -r .body", "their whole bodies"}},
         .description =
             {"AMQP cannot browse a queue, so this command takes the tasks that it shows, and puts "
-             "them back. On a classic queue, and from RabbitMQ 4.3 on, it requeues them: they keep "
-             "their place, and are marked as redelivered. On a classic queue, a worker counts that "
-             "mark as one crash, so use --copy if your workers have --max-crashes 1.",
-             "Where a requeue would count towards a delivery limit or add further crashes, a task "
+             "them back. Where that is harmless, it requeues them: they keep their place, and are "
+             "marked as redelivered.",
+             "Where a requeue would count towards a delivery limit, or workers would count it as a "
+             "crash, a task "
              "is replaced with a confirmed copy at the end of the queue. A copy loses its "
              "exchange, routing key and x-death header, and its TTL starts again. Workers restore "
              "what they need, but other applications do not, so their queues are copied only with "
@@ -52,8 +52,8 @@ command_table table_of(peek_options& out) {
         .statuses = with_usual_statuses(
             {{"0", "Success."}, {"75", "The queue cannot be read now, or a signal came."}}),
         .caution = "The tasks shown are hidden from workers for a moment, and are then marked as\n"
-                   "redelivered, which counts as one crash on a classic queue. If a requeue could\n"
-                   "use up a limit, they are copied to the end instead, and their TTL restarts.\n"};
+                   "redelivered. If a requeue could use up a limit or count as a crash, they are\n"
+                   "copied to the end of the queue instead, and their TTL restarts.\n"};
     return make_table(
         "peek", std::move(help),
         {{"-n,--limit", takes::number(out.count, {1, shown_count_max}), "Show up to N tasks"},
@@ -84,17 +84,22 @@ struct peek_result {
     }
 };
 
-/// Workers count requeues as crashes: all but the first on a quorum queue, and on a classic queue
-/// one for each copy of the task. Repeated peeks must not add up to --max-crashes.
+/// On a quorum queue, workers count all requeues but the first as crashes.
 bool would_gain_crashes(const delivery& task) {
     const crash_marks marks = crash_marks_of(task);
     return marks.noted > 0 || (marks.is_redelivered && marks.counted);
 }
 
-std::optional<advice> choose_way_back(bool copies, const source_queue& source,
+std::optional<advice> choose_way_back(reporter& log, bool copies, const source_queue& source,
                                       browse::pass_plan& plan) {
     if (source.is_requeue_free && !copies) {
-        plan.keeping.needs_copy = would_gain_crashes;
+        if (!source.is_classic) // there, even the first requeue looks like a crash
+            plan.keeping.needs_copy = would_gain_crashes;
+        else if (!source.is_ours)
+            log.info(
+                fmt::format("'{}' may belong to another application, so its messages are requeued; "
+                            "a taskwire worker would count that as one crash, which --copy avoids",
+                            source.name));
         if (!source.is_ours || plan.keeping.copy == browse::copy_to_keep) { // no worker reads it
             plan.keeping.copy = nullptr;
             plan.on_alarm = browse::alarm_rule::ignore;
@@ -140,7 +145,8 @@ int run_peek(const invocation& call) {
         .limit = options.count,
         .visit = std::bind_front(show_task, std::ref(pass), std::ref(result), options.is_json)};
     const int exit_status =
-        run.run(pass_over(run, pass, plan, std::bind_front(choose_way_back, options.copies)));
+        run.run(pass_over(run, {}, pass, plan,
+                          std::bind_front(choose_way_back, std::ref(run.log()), options.copies)));
     const std::string copied =
         pass.replaced_count() == 0
             ? ""

@@ -130,6 +130,8 @@ int run_purge(const invocation& call) {
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("purge needs --yes when stdin is not a terminal");
     session run(call, options.shared);
+    if (options.takes_waiting)
+        options.reader = status::with_usual_retries(options.reader);
     status::status_reader reader(run.executor(), run.broker(), options.reader);
     return run.run(purge(run, reader, options, *queues), [&] { reader.close(); });
 }

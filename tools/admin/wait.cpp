@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <set>
 
 namespace taskwire::tools::admin {
 
@@ -20,7 +21,7 @@ constexpr std::chrono::milliseconds sample_pause{250};
 
 struct wait_options {
     shared_options shared;
-    status::reader_options reader;
+    status::reader_options reader = {.retries = {}, .follows_workers = true};
     std::optional<std::chrono::milliseconds> timeout;
 };
 
@@ -35,7 +36,10 @@ command_table table_of(wait_options& out) {
                         "waiting for a retry. A task that moves from one of them to another is not "
                         "missed. Start it after your producers have finished.",
                         "If a consumer does not answer the roll call, or the broker becomes "
-                        "unreachable, it cannot know. It then says so, and keeps waiting."},
+                        "unreachable, it cannot know. It then says so, and keeps waiting.",
+                        "AMQP cannot list queues. If a worker has ended before this command "
+                        "starts, its leases are not seen, and you must repeat its --failed-queue, "
+                        "and its --retry unless the delays are round numbers."},
         .common_options = {"--timeout", "--retry", "--url"},
         .statuses =
             with_usual_statuses({{"0", "The work is done."},
@@ -130,6 +134,9 @@ class waiter {
                 co_return;
             queues_ = std::move(found);
             completion_.add(queues_);
+            for (const status::queue_status& each : queues_)
+                if (!each.workers.empty())
+                    attended_.insert(each.queue);
             show();
         } catch (const error& fault) {
             if (is_stopped_)
@@ -157,13 +164,22 @@ class waiter {
     int report_end() {
         exit_code result = exit_code::ok;
         for (const status::queue_status& each : queues_) {
-            if (each.failed == 0U)
-                continue;
-            session_.log().error(
-                fmt::format("'{}' holds {}", reader_.failed_queue_for(each.queue),
-                            status::count_of(each.failed.value_or(0), "failed task")),
-                "see: taskwire failed " + shell_operands({each.queue}));
-            result = exit_code::failed_tasks;
+            if (!attended_.contains(each.queue))
+                session_.log().info(fmt::format(
+                    "no worker of '{}' has answered; leases, and queues from an unusual --retry or "
+                    "--failed-queue that you did not give, were not checked",
+                    each.queue));
+            for (const auto& [name, count] : each.failed_queues) {
+                if (count == 0)
+                    continue;
+                const std::string option = name == failed_queue_of(each.queue)
+                                               ? ""
+                                               : "--failed-queue=" + shell_word(name) + " ";
+                session_.log().error(
+                    fmt::format("'{}' holds {}", name, status::count_of(count, "failed task")),
+                    "see: taskwire failed " + option + shell_operands({each.queue}));
+                result = exit_code::failed_tasks;
+            }
         }
         return to_int(result);
     }
@@ -173,6 +189,7 @@ class waiter {
     std::vector<std::string> names_;
     status::status_reader reader_;
     std::vector<status::queue_status> queues_; // the last sample
+    std::set<std::string> attended_;           // the queues of which a worker has answered
     status::completion completion_;
     wake_up next_sample_;
     asio::steady_timer deadline_;
@@ -187,7 +204,11 @@ int run_wait(const invocation& call) {
     if (!queues)
         return to_int(exit_code::ok);
     session run(call, options.shared);
-    waiter watch(run, options, *queues);
+    std::vector<std::string> distinct;
+    for (const std::string& each : *queues)
+        if (std::ranges::count(distinct, each) == 0)
+            distinct.push_back(each);
+    waiter watch(run, options, distinct);
     return run.run(watch.wait(), [&] { watch.stop(); });
 }
 

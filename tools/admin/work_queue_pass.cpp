@@ -1,6 +1,5 @@
 #include <admin/work_queue_pass.hpp>
 
-#include <admin/queue_kind.hpp>
 #include <broker/queue_traits.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <task_format/task_copy.hpp>
@@ -25,17 +24,21 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
 }
 
 /// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
-asio::awaitable<bool> is_our_failed_queue(client on, std::string name, broker_version version) {
+asio::awaitable<bool> is_our_failed_queue(carrier& by, std::string name, broker_version version) {
     std::optional<queue_counts> counts;
     try {
-        counts = co_await read_counts(on, name);
+        counts = co_await read_counts(by, name);
+        if (!counts)
+            co_return false;
         std::optional<planned_queue> plan = plan_failed_queue(name, version);
-        for (; counts && plan; plan = plan->former()) {
-            const std::string difference = co_await declare(on, *plan);
+        for (; plan; plan = plan->former()) {
+            const std::string difference = co_await declare(by, *plan);
             if (difference.empty())
                 co_return true;
         }
     } catch (const error& fault) {
+        if (fault.code() == reply_code::internal_error && refusal_may_overflow(name, by.broker()))
+            co_return false;
         if (!is_channel_error(fault))
             throw;
         co_return counts.has_value(); // the user may not compare it
@@ -47,16 +50,14 @@ bool is_failed_queue_name(const std::string& name) {
     return name.ends_with(failed_queue_of(""));
 }
 
-asio::awaitable<bool> is_used_by_taskwire(client on, std::string queue, broker_version version) {
+asio::awaitable<bool> is_used_by_taskwire(carrier& by, std::string queue, broker_version version) {
     const std::string roll_call = roll_call_queue_of(queue);
-    if (roll_call.size() > short_string_size_max)
-        co_return false;
     const std::string failed = is_failed_queue_name(queue) ? queue : failed_queue_of(queue);
-    const bool has_failed_queue = co_await is_our_failed_queue(on, failed, version);
+    const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
     if (has_failed_queue)
         co_return true;
     try {
-        const auto counts = co_await read_counts(on, roll_call);
+        const auto counts = co_await read_counts(by, roll_call);
         co_return counts.has_value();
     } catch (const error& fault) {
         if (!is_channel_error(fault))
@@ -71,7 +72,7 @@ asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
     const std::string& queue = source.name;
     std::optional<queue_counts> counts = queue_counts{};
     try {
-        counts = co_await read_counts(on, queue);
+        counts = co_await read_counts(by, queue);
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused) // reading may be allowed all the same
             throw;
@@ -79,7 +80,7 @@ asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
     if (!counts)
         co_return missing_queue(queue);
     const bool has_consumers = counts->consumers > 0;
-    const queue_kind kind = co_await read_queue_kind(on, queue);
+    const queue_kind kind = co_await read_queue_kind(on, queue, by.broker());
     if (kind == queue_kind::stream)
         co_return advice{fmt::format("'{}' is a stream", queue),
                          "tasks need a quorum or a classic queue", exit_code::configuration};
@@ -96,10 +97,9 @@ asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
                          "stop its consumers first", exit_code::temporary};
     const table server = co_await on.server_properties();
     const broker_version version = version_of(server);
-    const bool is_classic =
-        kind == queue_kind::classic || (traits.is_complete && !traits.is_quorum);
-    source.is_requeue_free = is_classic || version >= browse::forgives_returns;
-    source.is_ours = co_await is_used_by_taskwire(on, queue, version);
+    source.is_classic = kind == queue_kind::classic || (traits.is_complete && !traits.is_quorum);
+    source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
+    source.is_ours = co_await is_used_by_taskwire(by, queue, version);
     co_return std::nullopt;
 }
 
@@ -149,12 +149,32 @@ bool is_timer_queue(std::string_view name) {
            last.find_first_not_of("0123456789") == std::string_view::npos;
 }
 
-asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, browse::pass_plan plan,
-                               pass_planner adapt) {
-    client on;
+std::optional<advice> requeue_foreign_messages(const source_queue& source,
+                                               browse::pass_plan& plan) {
+    if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
+        plan.keeping.copy = nullptr;
+    return std::nullopt;
+}
+
+std::string owner_of(const std::string& name) {
+    if (is_timer_queue(name)) {
+        const std::string stem = name.substr(0, name.rfind('.'));
+        return stem.substr(0, stem.rfind(stem.ends_with(".lease") ? ".lease" : ".retry"));
+    }
+    for (const std::string& suffix :
+         {failed_queue_of(""), schedule_queue_of(""), roll_call_queue_of("")})
+        if (name.ends_with(suffix))
+            return name.substr(0, name.size() - suffix.size());
+    return {};
+}
+
+asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
+                               browse::pass_plan plan, pass_planner adapt) {
     std::optional<advice> problem;
     try {
-        on = co_await browse::open_client(run.executor(), run.broker());
+        if (!on)
+            on = co_await browse::open_client(run.executor(), run.broker());
+        pass.copies().on_connection_limit([on] { return on; });
         problem = co_await read_source(on, pass, plan, adapt);
     } catch (const error& fault) {
         const advice_context context = run.context(plan.queue);

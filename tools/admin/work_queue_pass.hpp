@@ -11,6 +11,7 @@ namespace taskwire::tools::admin {
 /// What decides how a task that was read can go back to its queue.
 struct source_queue {
     std::string name;
+    bool is_classic = false;
     bool is_requeue_free = false; // it counts towards no delivery limit of the broker
     bool is_ours = false;         // taskwire uses the queue, so its readers understand copies
 };
@@ -18,11 +19,17 @@ struct source_queue {
 /// Adapts a plan to its queue. Returns why the queue must not be read, if so.
 using pass_planner = std::function<std::optional<advice>(const source_queue&, browse::pass_plan&)>;
 
-/// Makes a pass for `peek` or `move`, on a connection of its own. It refuses a queue that reading
-/// could harm. Unless `adapt` decides otherwise, tasks that are kept go back as a worker would hand
-/// them back. Reports any problem, and returns the exit status.
-asio::awaitable<int> pass_over(session& run, browse::queue_pass& pass, browse::pass_plan plan,
-                               pass_planner adapt);
+/// Workers would count a requeue as a crash. Other messages are better left as they are.
+std::optional<advice> requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan);
+
+/// Makes a pass over a queue, and then closes `on`; with a null client it opens one. It refuses a
+/// queue that reading could harm. Unless `adapt` decides otherwise, tasks that are kept go back as
+/// a worker would hand them back. Reports any problem, and returns the exit status.
+asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
+                               browse::pass_plan plan, pass_planner adapt);
+
+/// `mails` for the name of one of its retry, lease, failed or other queues; otherwise "".
+std::string owner_of(const std::string& name);
 
 /// True for the name of a retry queue or a lease queue. A copy would start its wait there again.
 bool is_timer_queue(std::string_view name);

@@ -217,6 +217,11 @@ asio::awaitable<channel> carrier::open_channel() {
     }
 }
 
+asio::awaitable<connection> carrier::share_connection() {
+    co_await connect_if_closed();
+    co_return connection_;
+}
+
 void carrier::close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed) {
     idle_time_ = time;
     is_needed_ = std::move(is_needed);

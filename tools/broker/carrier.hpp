@@ -75,6 +75,8 @@ class carrier {
     /// also by rest(). The caller keeps a copy of user_token() for as long as it needs the channel.
     asio::awaitable<channel> open_channel();
     const std::shared_ptr<const void>& user_token() const { return user_token_; }
+    /// The connection itself, for a caller that cannot have one of its own.
+    asio::awaitable<connection> share_connection();
 
     /// From now on the connection closes after `time` without use, unless it `is_needed`.
     void close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed);

@@ -154,6 +154,7 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
             const spec::queue::declare request = next.request_for(expected.name());
             co_await on.request(request);
             is_equal = true;
+            result.arguments = table(request.arguments);
             result.may_be_stream = false;
         } catch (const error& fault) {
             const bool has_overflowed = fault.code() == reply_code::internal_error && may_overflow;

@@ -26,6 +26,7 @@ std::optional<queue_difference> parse_difference(std::string_view refusal);
 
 struct queue_inspection {
     queue_traits traits = {};
+    table arguments = {}; // empty unless the traits are complete
     bool may_be_stream = true;
     std::string obstacle = {}; // why the traits are incomplete; "" if it has only stopped early
 };

@@ -2,6 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <broker/queue_stats.hpp>
+#include <cli/option_value.hpp>
 
 #include <fmt/format.h>
 
@@ -21,6 +22,19 @@ asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string 
         co_return std::nullopt;
     }
     co_await temporary.close();
+    co_return counts;
+}
+
+asio::awaitable<std::optional<queue_counts>> read_counts(carrier& by, std::string queue) {
+    const side_channel on(by);
+    std::optional<queue_counts> counts;
+    try {
+        if (queue.size() <= short_string_size_max)
+            counts = co_await read_queue_counts(on, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_found || is_away(fault))
+            throw;
+    }
     co_return counts;
 }
 
@@ -60,11 +74,7 @@ asio::awaitable<bool> has_consumers(client on, std::string queue) {
 /// names the wrong one, before it looks at anything else of the request (rabbit_amqqueue.erl,
 /// check_consume_arguments). To declare it with another type would be no way to find out: the
 /// broker names the first difference only, which may be another one.
-asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
-                                               bool must_be_readable) {
-    const bool is_consumed = co_await has_consumers(on, queue);
-    if (is_consumed && !must_be_readable)
-        co_return false;
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue) {
     const std::string_view never_for_streams = "x-priority";
     const std::string_view only_for_streams = "x-stream-offset";
     table arguments;
@@ -76,11 +86,37 @@ asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
         const consumer unexpected = co_await on.open_consumer(queue, options);
         co_await unexpected.close();
     } catch (const error& fault) {
-        if (fault.code() == reply_code::precondition_failed && fault.reason() != nullptr) {
-            // The queue's name follows, and may hold anything.
-            const std::string& text = fault.reason()->text;
-            co_return text.find(never_for_streams) < text.find(only_for_streams);
-        }
+        if (fault.code() != reply_code::precondition_failed || fault.reason() == nullptr)
+            throw;
+        // The queue's name follows, and may hold anything.
+        const std::string& text = fault.reason()->text;
+        if (text.find(never_for_streams) < text.find(only_for_streams))
+            co_return queue_kind::stream;
+        co_return text.ends_with("of queue type rabbit_classic_queue") ? queue_kind::classic
+                                                                       : queue_kind::other;
+    }
+    co_return queue_kind::unknown;
+}
+
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
+                                            const connect_options& to) {
+    constexpr std::size_t refusal_size = 120; // without the names
+    queue_kind kind = queue_kind::unknown;
+    if (!refusal_may_overflow(queue, to, refusal_size))
+        kind = co_await read_queue_kind(on, queue);
+    co_return kind;
+}
+
+asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
+                                               bool must_be_readable) {
+    const bool is_consumed = co_await has_consumers(on, queue);
+    if (is_consumed && !must_be_readable)
+        co_return false;
+    try {
+        const queue_kind kind = co_await read_queue_kind(on, queue);
+        if (kind != queue_kind::unknown)
+            co_return kind == queue_kind::stream;
+    } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused || must_be_readable)
             throw;
     }
@@ -200,13 +236,13 @@ queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
 
 asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue) {
     try {
-        co_await read_queue_counts(by, failed_queue);
-        co_return;
+        const auto counts = co_await read_counts(by, failed_queue);
+        if (counts)
+            co_return;
     } catch (const error& fault) {
-        if (fault.code() == reply_code::access_refused)
-            co_return; // publishing will tell
-        if (fault.code() != reply_code::not_found || is_away(fault))
+        if (fault.code() != reply_code::access_refused)
             throw;
+        co_return; // publishing will tell
     }
     const broker_version version = co_await by.version();
     co_await declare(by, plan_failed_queue(failed_queue, version));

@@ -28,6 +28,9 @@ namespace taskwire::tools {
 /// no leader: what depends on it asks a queue_survey.
 asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string queue);
 
+/// The same on a carrier, which also copes with a name whose refusal_may_overflow, or is too long.
+asio::awaitable<std::optional<queue_counts>> read_counts(carrier& by, std::string queue);
+
 /// The number of ready messages, in the same way.
 asio::awaitable<std::optional<std::uint32_t>> count_ready(client on, std::string queue);
 
@@ -35,6 +38,15 @@ asio::awaitable<std::optional<std::uint32_t>> count_ready(client on, std::string
 /// RabbitMQ 4.2.6 and 4.3.0 want configure rights for that. Whoever uses the queue then learns
 /// whether it is there.
 asio::awaitable<bool> may_exist(client on, std::string queue);
+
+/// `other` is a quorum queue, or a classic queue whose type the broker does not name.
+enum class queue_kind { classic, stream, other, unknown };
+
+/// The broker logs the question as an error. Throws if the queue is missing or may not be read.
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue);
+/// The same, but `unknown` if the answer could cost the connection; see refusal_may_overflow.
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
+                                            const connect_options& to);
 
 /// A stream answers like a queue, but gives every task to every reader and keeps it. Nothing if we
 /// may not ask: that takes the right to read the queue. Unless the queue has consumers, the broker

@@ -13,6 +13,8 @@ namespace taskwire::tools::status {
 
 /// Empty if it is unknown.
 using count = std::optional<std::uint64_t>;
+/// The number of ready tasks, by the name of a queue.
+using queue_lengths = std::map<std::string, std::uint64_t>;
 
 enum class queue_state { available, missing, unavailable, forbidden };
 
@@ -22,7 +24,7 @@ enum class rigor {
     light,      // zeros are believed
     usual,      // zeros are proven, unless workers are active
     proven,     // all zeros are proven
-    exhaustive, // and what was missing before is checked again
+    exhaustive, // and all that was missing is checked again, with the usual retry queues
 };
 
 /// A queue and its workers at one moment. All views of a queue are made from this.
@@ -32,12 +34,12 @@ struct queue_status {
     std::optional<advice> problem = {}; // unless it is available
 
     count ready = {};
-    count waiting = {}; // for a retry or a delay
+    count waiting = {}; // for a retry, a delay, or the end of a lost lease
     count failed = {};
     count consumers = {};
     std::optional<bool> is_paused = {};
-    std::map<std::string, std::uint64_t> retry_queues = {}; // those that exist, with their counts
-    bool has_failed_queue = false;
+    queue_lengths retry_queues = {};  // those that exist
+    queue_lengths failed_queues = {}; // the same
 
     std::vector<worker_report> workers = {};
     count silent_workers = {};           // they take part in roll calls, but have not answered

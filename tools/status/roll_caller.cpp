@@ -1,6 +1,7 @@
 #include <status/roll_caller.hpp>
 
 #include <asio/detached.hpp>
+#include <asio/redirect_error.hpp>
 
 #include <algorithm>
 #include <memory>
@@ -19,10 +20,13 @@ bool is_complete(const roll_call& call) {
 
 } // namespace
 
-roll_caller::roll_caller(const strand& executor, connect_options to)
-    : strand_(executor), to_(std::move(to)), answered_(executor) {
+roll_caller::roll_caller(const strand& executor, connect_options to, carrier& by)
+    : strand_(executor), by_(by), to_(std::move(to)), answered_(executor) {
     to_.protocol.connection_name += " (roll call)";
     to_.protocol.close_timeout = roll_call_close_time;
+    to_.on_blocked = [state = is_blocked_](bool is_blocked, std::string_view) {
+        *state = is_blocked;
+    };
 }
 
 /// The broker deals the questions to the listeners in turn, so each gets one. If another asker's
@@ -47,14 +51,43 @@ asio::awaitable<void> roll_caller::ask(std::span<roll_call> calls,
         time_max =
             std::chrono::floor<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
     }
+    co_await review_sharing(calls);
+}
+
+asio::awaitable<void> roll_caller::review_sharing(std::span<roll_call> calls) {
+    const bool has_silent_workers = std::ranges::any_of(
+        calls, [](const roll_call& each) { return !each.is_probe && !is_complete(each); });
+    if (shares_ && by_.is_blocked()) {
+        shares_ = false;
+        rpc_ = {};
+        co_await by_.rest();
+    } else if (connection_ && has_silent_workers && !*is_blocked_) {
+        shares_ = true;
+        rpc_ = {};
+        const connection own = std::exchange(connection_, {});
+        std::error_code lost;
+        co_await own.close(asio::redirect_error(asio::use_awaitable, lost));
+    }
 }
 
 asio::awaitable<void> roll_caller::open() {
     if (rpc_ && !rpc_.reason())
         co_return;
     rpc_ = {};
-    connection_ = co_await connection::connect(strand_, to_);
-    rpc_ = co_await rpc_client::open(connection_);
+    connection_ = {};
+    *is_blocked_ = false;
+    try {
+        if (!shares_)
+            connection_ = co_await connection::connect(strand_, to_);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_allowed)
+            throw;
+        shares_ = true;
+    }
+    connection on = connection_;
+    if (shares_)
+        on = co_await by_.share_connection();
+    rpc_ = co_await rpc_client::open(on);
     if (is_closed_) { // meanwhile
         close();
         throw error(failure{make_error_code(errc::cancelled)});

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <broker/carrier.hpp>
 #include <io/wake_up.hpp>
 #include <task_format/roll_call.hpp>
 
@@ -8,6 +9,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -27,11 +29,14 @@ struct roll_call {
     bool is_unroutable = false;        // there is no queue at the address
 };
 
-/// Asks workers, on a connection of its own, because an alarm blocks one that publishes.
-/// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
+/// Asks workers, on a connection of its own, because an alarm blocks one that publishes. At a limit
+/// on connections it shares the carrier's instead. A worker needs a connection to answer, so a
+/// silent worker is also a sign of that limit.
+/// *Lifetimes*: it must outlive its coroutines; the carrier is borrowed.
+/// *Thread safety*: none; everything on the strand.
 class roll_caller {
   public:
-    roll_caller(const strand& executor, connect_options to);
+    roll_caller(const strand& executor, connect_options to, carrier& by);
 
     /// Returns when all listeners have answered, or after `time_max`.
     asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
@@ -40,14 +45,18 @@ class roll_caller {
 
   private:
     asio::awaitable<void> open();
+    asio::awaitable<void> review_sharing(std::span<roll_call> calls);
     void send_questions(roll_call& call, std::chrono::milliseconds time_max);
 
     strand strand_;
+    carrier& by_;
     connect_options to_;
-    connection connection_;
+    connection connection_;                                       // its own
+    std::shared_ptr<bool> is_blocked_ = std::make_shared<bool>(); // that connection
     rpc_client rpc_;
     wake_up answered_;
     std::size_t open_count_ = 0; // of questions
+    bool shares_ = false;
     bool is_closed_ = false;
 };
 

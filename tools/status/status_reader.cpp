@@ -1,8 +1,8 @@
 #include <status/status_reader.hpp>
 
 #include <broker/pause_marker.hpp>
-#include <broker/queue_stats.hpp>
 #include <task_format/delay.hpp>
+#include <task_format/usual_retry_times.hpp>
 
 #include <fmt/format.h>
 
@@ -38,23 +38,28 @@ bool is_vouched_for(const queue_status& of) {
     });
 }
 
-std::vector<std::string> retry_queues_of(const queue_status& of,
-                                         std::vector<std::chrono::milliseconds> times,
-                                         const broker_version& version) {
-    std::vector<std::string> result;
+std::set<std::string> retry_queues_of(const queue_status& of,
+                                      std::vector<std::chrono::milliseconds> times,
+                                      const broker_version& version) {
+    std::set<std::string> result;
     for (const std::chrono::milliseconds time : with_delay_queue_times(std::move(times))) {
-        result.push_back(retry_queue_name(of.queue, time));
+        result.insert(retry_queue_name(of.queue, time));
         if (needs_high_priority_retry_queues(version))
-            result.push_back(retry_queue_name(of.queue, time, retry_priority::high));
+            result.insert(retry_queue_name(of.queue, time, retry_priority::high));
     }
     return result;
 }
 
 } // namespace
 
+reader_options with_usual_retries(reader_options options) {
+    std::ranges::copy(usual_retry_times(), std::back_inserter(options.retries.times));
+    return options;
+}
+
 status_reader::status_reader(const strand& executor, const connect_options& to,
                              reader_options options)
-    : options_(std::move(options)), by_(executor, to), caller_(executor, to) {}
+    : options_(std::move(options)), by_(executor, to), caller_(executor, to, by_) {}
 
 void status_reader::close() {
     by_.close();
@@ -67,8 +72,11 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
                                                                rigor how) {
-    if (how == rigor::exhaustive)
+    if (how == rigor::exhaustive) {
         refresh();
+        if (!std::exchange(has_usual_retries_, true))
+            options_ = with_usual_retries(options_);
+    }
     const broker_version version = co_await by_.version();
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
@@ -98,6 +106,13 @@ void status_reader::learn_from(const queue_status& of) {
         refusals_.suspect(failed_queue_for(of.queue));
     for (const worker_report& each : of.workers) {
         known.retry_times.insert(each.retry_delays.begin(), each.retry_delays.end());
+        if (options_.follows_workers) {
+            if (!each.failed_queue.empty())
+                known.failed_queues.insert(each.failed_queue);
+            for (const std::string& name : each.lease_queues)
+                if (is_lease_of(of.queue, name))
+                    known.lease_queues.insert(name);
+        }
         if (each.retried == 0 || retried == known.retried)
             continue;
         for (const std::chrono::milliseconds time : each.retry_delays)
@@ -248,21 +263,29 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_
     // Tasks arrive in these queues all the time while somebody works.
     const bool is_quiet = of.consumers == 0U && of.workers.empty();
     const bool needs_proof = how == rigor::usual ? is_quiet : how != rigor::light;
-    of.failed = co_await count_in(failed_queue_for(of.queue), needs_proof, of);
-    of.has_failed_queue = !is_known_as_missing(failed_queue_for(of.queue));
+    history& known = histories_[of.queue];
+    known.failed_queues.insert(failed_queue_for(of.queue));
+    of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
     std::vector<std::chrono::milliseconds> times = options_.retries.times;
-    std::ranges::copy(histories_[of.queue].retry_times, std::back_inserter(times));
-    of.waiting = 0;
-    for (const std::string& name : retry_queues_of(of, times, version)) {
-        const count found = co_await count_in(name, needs_proof, of);
-        if (!found) {
-            of.waiting.reset();
-            break;
-        }
-        of.waiting = of.waiting.value_or(0) + *found;
+    std::ranges::copy(known.retry_times, std::back_inserter(times));
+    std::set<std::string> waiting = retry_queues_of(of, times, version);
+    if (of.sum(&worker_report::running) == 0) // so no worker that has answered renews them
+        waiting.insert(known.lease_queues.begin(), known.lease_queues.end());
+    of.waiting = co_await count_all(waiting, needs_proof, of, of.retry_queues);
+}
+
+asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
+                                                queue_status& of, queue_lengths& found) {
+    std::uint64_t total = 0;
+    for (const std::string& name : queues) {
+        const count length = co_await count_in(name, needs_proof, of);
+        if (!length)
+            co_return std::nullopt;
+        total += *length;
         if (!is_known_as_missing(name))
-            of.retry_queues[name] = *found;
+            found[name] = *length;
     }
+    co_return total;
 }
 
 asio::awaitable<count> status_reader::count_in(std::string queue, bool needs_proof,
@@ -287,15 +310,17 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
     if (const error* known = refusals_.find(queue, clock::now()))
         throw *known;
     try {
-        if (needs_proof && queue.size() <= short_string_size_max)
+        if (needs_proof && queue.size() <= short_string_size_max) {
             answer = co_await survey(by_, queue);
-        else if (queue.size() <= short_string_size_max)
-            answer = co_await read_queue_counts(by_, queue);
+        } else {
+            const auto counts = co_await read_counts(by_, queue);
+            if (counts)
+                answer = *counts;
+        }
     } catch (const error& fault) {
         if (fault.code() == reply_code::access_refused)
             refusals_.add(queue, fault, clock::now());
-        if (fault.code() != reply_code::not_found || is_away(fault))
-            throw;
+        throw;
     }
     if (std::holds_alternative<no_such_queue>(answer))
         refusals_.add(queue, not_found(), clock::now());

@@ -19,7 +19,11 @@ struct reader_options {
     std::string failed_queue = {};                // "": QUEUE.failed
     std::chrono::milliseconds answer_time{1'000}; // of the workers
     bool counts_leftovers = false;                // the failed and retry queues of a missing queue
+    bool follows_workers = false; // also counts the failed and lease queues that they report
 };
+
+/// Adds the usual_retry_times(), for a command that reads once and must not miss a retry queue.
+reader_options with_usual_retries(reader_options options);
 
 /// Reads the status of queues. It creates nothing, and connects again when it needs to.
 /// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
@@ -44,6 +48,8 @@ class status_reader {
     /// What earlier reads of a queue have found.
     struct history {
         std::set<std::chrono::milliseconds> retry_times; // also of workers that have left
+        std::set<std::string> failed_queues;             // the same
+        std::set<std::string> lease_queues;              // the same
         std::uint64_t unexplained = 0;                   // silent workers and other consumers
         std::uint64_t retried = 0;
         std::uint64_t failed = 0;
@@ -58,6 +64,9 @@ class status_reader {
     void learn_from(const queue_status& of);
     asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
     asio::awaitable<void> count_other_tasks(queue_status& of, broker_version version, rigor how);
+    /// Returns the total, and adds the queues that exist to `found`.
+    asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
+                                     queue_status& of, queue_lengths& found);
     /// `needs_proof`: a zero counts only if the queue's leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
     /// 0 if it is missing.
@@ -70,6 +79,7 @@ class status_reader {
     roll_caller caller_;
     refusal_cache refusals_;
     std::map<std::string, history> histories_;
+    bool has_usual_retries_ = false;
     bool can_probe_ = true; // the user may publish questions
 };
 
