@@ -177,7 +177,8 @@ class Schedule(AdminCase):
             self.publish_a_run()
             for each in already_gone:
                 self.channel.queue_delete(each)
-            self.taskwire("delete", "--yes", self.queue)
+            self.assertIn("schedulers", self.taskwire("delete", "--yes", self.queue, expect=75)[1])
+            self.taskwire("delete", "--yes", "--schedules", self.queue)
             self.assertFalse(self.exists(self.state))
 
     def test_next_merges_the_entries_of_a_file(self):
