@@ -362,6 +362,7 @@ class Delete(AdminCase):
         self.assertIn("task", self.taskwire("peek", self.queue)[0])
         self.until_count(1)
         self.take()
+        self.taskwire("failed", self.queue)
         self.taskwire("wait", self.queue)
         self.taskwire("delete", "-y", self.queue)
         self.taskwire("peek", self.queue, expect=78)

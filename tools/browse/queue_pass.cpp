@@ -1,6 +1,7 @@
 #include <browse/queue_pass.hpp>
 
 #include <broker/advice.hpp>
+#include <broker/queues.hpp>
 #include <units/number.hpp>
 
 #include <asio/redirect_error.hpp>
@@ -54,6 +55,12 @@ asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
 }
 
 asio::awaitable<pass_end> queue_pass::prepare() {
+    constexpr std::size_t not_found_size = 40; // of that refusal, without the names
+    if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_size)) {
+        const auto counts = co_await read_counts(copies_, plan_.queue);
+        if (!counts)
+            co_return pass_end::no_such_queue;
+    }
     const bool is_there = co_await reader_->open();
     if (!is_there)
         co_return pass_end::no_such_queue;
