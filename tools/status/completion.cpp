@@ -36,7 +36,10 @@ std::string why_uncertain(const queue_status& of) {
     if (*of.silent_workers > 0)
         return count_of(*of.silent_workers, "worker") + " did not answer the roll call in time";
     if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
-        return count_of(others, "consumer") + " did not answer the roll call, and may hold tasks";
+        return count_of(others, "consumer") +
+               " did not answer the roll call, and may hold tasks (to answer, a worker must be "
+               "allowed to declare '" +
+               roll_call_queue_of(of.queue) + "')";
     return {};
 }
 
