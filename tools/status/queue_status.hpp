@@ -24,7 +24,7 @@ enum class rigor {
     light,      // zeros are believed
     usual,      // zeros are proven, unless workers are active
     proven,     // all zeros are proven
-    exhaustive, // and all that was missing is checked again, with the usual retry queues
+    exhaustive, // and what was missing before is checked again
 };
 
 /// A queue and its workers at one moment. All views of a queue are made from this.

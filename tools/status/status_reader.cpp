@@ -72,11 +72,8 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
                                                                rigor how) {
-    if (how == rigor::exhaustive) {
+    if (how == rigor::exhaustive)
         refresh();
-        if (!std::exchange(has_usual_retries_, true))
-            options_ = with_usual_retries(options_);
-    }
     const broker_version version = co_await by_.version();
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
@@ -268,10 +265,21 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_
     of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
     std::vector<std::chrono::milliseconds> times = options_.retries.times;
     std::ranges::copy(known.retry_times, std::back_inserter(times));
+    // Guessing is slow, and finds only the queues of workers that have not answered.
+    const bool guesses = options_.follows_workers &&
+                         (!known.has_guessed || (how == rigor::exhaustive && of.workers.empty()));
+    if (guesses)
+        std::ranges::copy(usual_retry_times(), std::back_inserter(times));
     std::set<std::string> waiting = retry_queues_of(of, times, version);
+    waiting.insert(known.guessed_queues.begin(), known.guessed_queues.end());
     if (of.sum(&worker_report::running) == 0) // so no worker that has answered renews them
         waiting.insert(known.lease_queues.begin(), known.lease_queues.end());
     of.waiting = co_await count_all(waiting, needs_proof, of, of.retry_queues);
+    if (guesses && of.waiting) {
+        known.has_guessed = true;
+        for (const auto& each : of.retry_queues)
+            known.guessed_queues.insert(each.first);
+    }
 }
 
 asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,

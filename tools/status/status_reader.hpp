@@ -19,7 +19,9 @@ struct reader_options {
     std::string failed_queue = {};                // "": QUEUE.failed
     std::chrono::milliseconds answer_time{1'000}; // of the workers
     bool counts_leftovers = false;                // the failed and retry queues of a missing queue
-    bool follows_workers = false; // also counts the failed and lease queues that they report
+    /// Also counts the failed and lease queues that workers report, and guesses the retry queues of
+    /// workers that have left.
+    bool follows_workers = false;
 };
 
 /// Adds the usual_retry_times(), for a command that reads once and must not miss a retry queue.
@@ -53,6 +55,8 @@ class status_reader {
         std::uint64_t unexplained = 0;                   // silent workers and other consumers
         std::uint64_t retried = 0;
         std::uint64_t failed = 0;
+        std::set<std::string> guessed_queues; // found by trying the usual_retry_times()
+        bool has_guessed = false;
     };
 
     asio::awaitable<void> read_pause_of(queue_status& of);
@@ -79,7 +83,6 @@ class status_reader {
     roll_caller caller_;
     refusal_cache refusals_;
     std::map<std::string, history> histories_;
-    bool has_usual_retries_ = false;
     bool can_probe_ = true; // the user may publish questions
 };
 
