@@ -167,7 +167,7 @@ asio::awaitable<std::string> declare(client on, planned_queue what) {
 }
 
 asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
-    for (bool may_reclaim = by.reclaimer() != nullptr;; may_reclaim = false) {
+    for (bool is_first_try = true;; is_first_try = false) {
         std::optional<error> refusal;
         try {
             co_await by.request(order_for(what));
@@ -175,7 +175,7 @@ asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
         } catch (const error& fault) {
             refusal.emplace(fault);
         }
-        bool has_room = may_reclaim && refusal->reason() != nullptr &&
+        bool has_room = is_first_try && by.reclaimer() != nullptr && refusal->reason() != nullptr &&
                         refusal->reason()->text.find("queue limit in") != std::string::npos;
         if (has_room)
             has_room = co_await by.reclaimer()();
