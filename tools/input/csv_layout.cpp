@@ -3,6 +3,7 @@
 #include <encoding/json_text.hpp>
 #include <encoding/text.hpp>
 #include <input/csv_sample.hpp>
+#include <input/format_hints.hpp>
 
 #include <fmt/format.h>
 
@@ -24,17 +25,6 @@ constexpr std::size_t shown_name_size = 40;
 
 std::string quoted_name(std::string_view name) {
     return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
-}
-
-/// Other formats that are easily mistaken for CSV.
-std::optional<input_fault> check_format(std::string_view text) {
-    if (text.starts_with("PK\3\4") || text.starts_with("\xd0\xcf\x11\xe0"))
-        return input_fault{"stdin is a workbook or an archive, not CSV", "save the sheet as CSV"};
-    const std::size_t inner = text.find_first_not_of(" \t\r\n", 1);
-    if ((text.starts_with('[') || text.starts_with('{')) && inner != std::string_view::npos &&
-        (text[inner] == '{' || text[inner] == '"'))
-        return input_fault{"stdin is JSON, not CSV", "use --records instead of --csv"};
-    return std::nullopt;
 }
 
 /// `"name" "town"`, as R's write.table starts a file. No other separator allows that.
@@ -64,7 +54,7 @@ class layout_finder {
         if (samples.empty())
             return std::nullopt;
         if (row_count() > 1)
-            layout_.fault = check_format(rest());
+            layout_.fault = check_csv_format(rest());
         const csv_sample sample = choose_sample(samples);
         layout_.separator = sample.separator;
         if (sample.rows.empty())

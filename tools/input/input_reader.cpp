@@ -1,7 +1,7 @@
 #include <input/input_reader.hpp>
 
 #include <encoding/text.hpp>
-#include <input/csv_sample.hpp>
+#include <input/format_hints.hpp>
 
 #include <fmt/format.h>
 
@@ -23,25 +23,6 @@ text_encoding detect_encoding(std::string_view start, text_encoding usual) {
         return usual;
     return name == "UTF-16BE" || start.starts_with("\xfe\xff") ? text_encoding::utf16_big_endian
                                                                : text_encoding::utf16_little_endian;
-}
-
-/// `second` is "" if the input has only one line.
-std::string_view suggest_format(std::string_view first, std::string_view second) {
-    const std::string_view inner = trimmed(first.substr(first.starts_with('[') ? 1 : 0));
-    const bool has_elements = inner.starts_with('{') || inner.starts_with('"');
-    // Lines that all are arrays are probably meant as bodies.
-    if (first.starts_with('[') && (inner.empty() || (has_elements && !second.starts_with('['))))
-        return "stdin looks like a JSON array, but each line becomes a task; give --records for a "
-               "task per element, or --lines to silence this warning";
-    const std::string both = fmt::format("{}\n{}\n", first, second);
-    for (const char separator : {',', ';', '\t'}) {
-        const csv_sample sample = take_sample(both, true, {separator}, 1, 2);
-        if (count_agreeing_rows(sample, true) == 2 && sample.rows.front().width() > 1 &&
-            looks_like_header(sample.rows.front().cells))
-            return "stdin looks like CSV with a header, but each line becomes a task; give --csv "
-                   "for a task per row, or --lines to silence this warning";
-    }
-    return {};
 }
 
 std::size_t held_size_max(const input_options& options) {
