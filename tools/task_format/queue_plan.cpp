@@ -126,9 +126,11 @@ planned_queue plan_schedule_queue(const std::string& queue, const broker_version
     table arguments;
     arguments.append("x-queue-type", "quorum");
     arguments.append("x-single-active-consumer", true);
+    append_target(arguments, schedule_queue_of(queue)); // x-death shows the broker's clock
+    table before_upgrade = arguments;
     if (on >= knows_no_delivery_limit)
         arguments.append("x-delivery-limit", -1);
-    return {schedule_queue_of(queue), std::move(arguments)};
+    return {schedule_queue_of(queue), std::move(arguments), std::move(before_upgrade)};
 }
 
 planned_queue plan_reply_queue(const std::string& queue, const std::string& id) {
