@@ -1,5 +1,6 @@
 #include <topology/audit.hpp>
 
+#include <broker/schedule_queue.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <io/escalate.hpp>
 #include <task_format/delay.hpp>
@@ -106,7 +107,31 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
         for (const retry_priority priority : priorities_of(options_))
             std::ranges::for_each(plan_retry_queues(work, times, priority), add);
     }
+    const broker_version version = version_of(server);
+    for (const work_queue_names& each : options_.queues) {
+        const bool is_included = co_await includes_schedule(each.work, version);
+        if (is_included)
+            add(plan_schedule_queue(each.work, version));
+    }
     co_return result;
+}
+
+/// Without --schedule, a missing permission or another queue of that name is no error.
+asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_version version) {
+    if (options_.has_schedule || options_.what != action::compare)
+        co_return options_.has_schedule;
+    try {
+        const std::string name = schedule_queue_of(queue);
+        const auto ready = co_await count_ready(client_, name);
+        if (!ready)
+            co_return false;
+        const std::string difference = co_await declare_schedule_queue(client_, queue, version);
+        co_return difference.empty();
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    co_return false;
 }
 
 asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {

@@ -37,6 +37,7 @@ class audit {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<std::vector<planned_queue>> plan();
+    asio::awaitable<bool> includes_schedule(std::string queue, broker_version version);
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
     asio::awaitable<void> show_bindings(std::size_t width);
     asio::awaitable<bool> is_as_before(planned_queue which);

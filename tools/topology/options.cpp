@@ -28,7 +28,10 @@ option_group queue_options(topology_options& out, std::string& failed_queue) {
               "Name of the failed queue (default: QUEUE.failed)"},
              {"--priorities", takes::nothing(out.has_priorities),
               "Include the retry queues for priorities above 4",
-              "Only RabbitMQ 4.0 to 4.2 needs them."}}};
+              "Only RabbitMQ 4.0 to 4.2 needs them."},
+             {"--schedule", takes::nothing(out.has_schedule),
+              "Include QUEUE.schedule, the state of taskwire schedule",
+              "Without this option, that queue is only listed, and only if it exists."}}};
 }
 
 option_group action_options(topology_options& out, bool& prunes) {

@@ -23,6 +23,7 @@ struct topology_options {
     std::vector<work_queue_names> queues;
     retry_delays retries;
     bool has_priorities = false; // some tasks have a high one
+    bool has_schedule = false;
     action what = action::compare;
     std::vector<std::chrono::milliseconds> former_delays; // prune: besides the usual ones
     bool is_confirmed = false;                            // --yes
