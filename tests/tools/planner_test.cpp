@@ -1,3 +1,4 @@
+#include <schedule/clock_offset.hpp>
 #include <schedule/planner.hpp>
 
 #include <doctest/doctest.h>
@@ -109,6 +110,31 @@ TEST_CASE_FIXTURE(shared_history, "a clock that is ahead silences nobody, and ca
     CHECK(last.other_clock == second(5000));
     CHECK(take_turn(ahead, 130) == run_times{130});
     CHECK(take_turn(first, 130).empty());
+}
+
+TEST_CASE_FIXTURE(shared_history, "a clock that is corrected in the first turn is no outage") {
+    for (const std::int64_t wrong : {15, 145, 5000}) {
+        shared = {};
+        planner started = started_at(wrong);
+        started.on_clock_corrected(second(115) - second(wrong));
+        CHECK(take_turn(started, 115).empty());
+        CHECK(skipped().count == 0);
+        CHECK(take_turn(started, 130) == run_times{120, 130});
+    }
+}
+
+TEST_CASE("the offset changes only if the broker's time disproves it") {
+    const auto offset = [](int before, int after, int current) {
+        return clock_offset({second(before), second(100), second(after)},
+                            std::chrono::seconds{current})
+            .count();
+    };
+    CHECK(offset(105, 105, 0) == 0);
+    CHECK(offset(40, 900, 0) == 0);
+    CHECK(offset(130, 132, 0) == -32);
+    CHECK(offset(130, 130, -32) == -32);
+    CHECK(offset(70, 70, 0) == 30);
+    CHECK(offset(101, 101, 30) == 0);
 }
 
 TEST_CASE_FIXTURE(shared_history, "the history forgets the oldest of too many other entries") {

@@ -122,6 +122,44 @@ class Schedule(AdminCase):
         self.hear(scheduler, "was deleted or has expired")
         self.hear(scheduler, "published")
 
+    def test_a_start_without_the_state_is_reported_with_a_remedy(self):
+        self.declare()
+        definitions = self.taskwire("topology", self.queue, "--schedule", "--print", "json")[0]
+        # An empty queue is all that a message-ttl policy leaves.
+        self.channel.queue_declare(self.state, durable=True,
+                                   arguments=json.loads(definitions)["queues"][-1]["arguments"])
+        self.assertIn("set_policy", self.hear(self.schedule("-q"), "holds no state"))
+
+    def test_topology_lists_the_state_if_it_exists_or_is_asked_for(self):
+        self.assertRegex(self.taskwire("topology", "--schedule", self.queue)[0], r"\.schedule +missing")
+        self.assertNotIn(self.state, self.taskwire("topology", self.queue)[0])
+        self.publish_a_run()
+        self.assertRegex(self.taskwire("topology", self.queue)[0], r"\.schedule +as planned")
+
+    def test_a_wrong_clock_is_no_outage_and_publishes_no_future_run(self):
+        self.publish_a_run()
+        # faketime would stay as the parent, and take the signals.
+        library = subprocess.check_output(["faketime", "now", "printenv", "LD_PRELOAD"], text=True).strip()
+        for offset, word in (("+1h", "ahead of"), ("-1h", "behind")):
+            scheduler = self.launch(
+                self.program("schedule", "--catch-up", "all", "--log-format", "json", "@every 1s", self.queue, "tick"),
+                env={**os.environ, "LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                     "ASAN_OPTIONS": "verify_asan_link_order=0"})
+            self.hear(scheduler, word + " the broker's")
+            run = json.loads(self.hear(scheduler, "@every 1s"))
+            self.assertEqual(run["event"], "published")
+            age = time.time() - datetime.datetime.fromisoformat(run["scheduled_at"]).timestamp()
+            self.assertTrue(-1 <= age < 600, age)
+            self.stop(scheduler)
+
+    def test_the_pause_between_connection_attempts_stays_short(self):
+        server = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        self.broker = f"amqp://127.0.0.1:{server.getsockname()[1]}"
+        self.schedule()
+        for _ in range(9):
+            server.accept()[0].close()
+            server.settimeout(10)
+
     def test_the_unit_reloads_and_survives_a_broken_file(self):
         self.declare()
         self.file.write_text(f"\ufeff# comment\r\n@EVERY\t1S\t{self.queue}\told\r\n")

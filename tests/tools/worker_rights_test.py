@@ -90,6 +90,9 @@ class Printed(RightsCase):
     def schedules_a_run(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.addCleanup(self.channel.queue_delete, self.queue + ".schedule")
+        self.obey(self.tool(taskwire, "topology", self.queue, "--schedule", "--print", "ctl"))
+        until(lambda: self.exists(self.queue + ".schedule"), "the import")
+        self.allow("^$", r"^amq\.default$", r"\.schedule$")
         scheduler = subprocess.Popen([taskwire, "schedule", "--url", self.broker, "@every 1s", self.queue],
                                      stderr=subprocess.PIPE)
         self.addCleanup(self.end, scheduler)

@@ -1,8 +1,10 @@
 #include <schedule/driver.hpp>
 
+#include <broker/policy.hpp>
 #include <cli/usage_error.hpp>
 #include <io/escalate.hpp>
 #include <task_format/queue_plan.hpp>
+#include <units/duration.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -22,6 +24,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t turn_count_max = 16; // each has two channels
 constexpr std::chrono::seconds backoff_max{8};
+constexpr std::chrono::seconds reconnect_pause_max{1}; // runs are missed meanwhile
 constexpr std::chrono::seconds stop_time_max{5};
 
 } // namespace
@@ -73,7 +76,7 @@ int driver::run() {
 // --- the entries
 
 void driver::load(const std::vector<entry>& entries, bool is_start) {
-    const instant now = current_time();
+    const instant now = corrected_time();
     std::map<std::string, std::vector<entry>> by_queue;
     for (const entry& each : entries) {
         by_queue[each.queue].push_back(each);
@@ -116,6 +119,7 @@ asio::awaitable<void> driver::connect() {
     };
     settings.recovery.reconnect_for =
         options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
+    settings.recovery.pause_max = reconnect_pause_max;
     settings.on_event = std::bind_front(&driver::on_connection_event, this);
     const advice_context context = make_advice_context(log_.tool(), to_, {});
     try {
@@ -150,8 +154,26 @@ void driver::on_connection_event(const any_client_event& event) {
 
 void driver::on_connected() {
     for (auto& [queue, work] : lanes_)
-        work.runs.on_connected(current_time());
+        work.runs.on_connected(corrected_time());
     advance();
+}
+
+// --- the clock
+
+void driver::correct_clock(const clock_reading& reading) {
+    const std::chrono::seconds change = clock_offset(reading, clock_offset_) - clock_offset_;
+    if (change == 0s)
+        return;
+    clock_offset_ += change;
+    for (auto& [queue, work] : lanes_)
+        work.runs.on_clock_corrected(change);
+    if (clock_offset_ == 0s)
+        log_.info("this machine's clock agrees with the broker's again");
+    else
+        log_.important_warning(fmt::format("this machine's clock is {} {} the broker's; following "
+                                           "the broker's time until you synchronise them",
+                                           format_duration(std::chrono::abs(clock_offset_)),
+                                           clock_offset_ < 0s ? "ahead of" : "behind"));
 }
 
 // --- turns
@@ -180,7 +202,7 @@ void driver::advance() {
 }
 
 void driver::start_turns() {
-    const instant now = current_time();
+    const instant now = corrected_time();
     std::multimap<clock::time_point, std::string> waiting; // the longest wait comes first
     for (const auto& [queue, work] : lanes_)
         if (!work.active && work.not_before <= clock::now() && work.runs.needs_turn(now))
@@ -223,16 +245,16 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
 asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::string& queue,
                                                                 lane& work) {
     if (!work.is_prepared)
-        co_await work.active->prepare_queues(options_.shared, log_);
+        work.is_new = co_await work.active->prepare_queues(options_.shared, log_);
     work.is_prepared = true;
+    const instant before = current_time();
     history shared = co_await work.active->acquire();
     if (stop_deadline_)
         co_return std::nullopt;
-    if (work.has_history && shared.revision == 0)
-        log_.warning(fmt::format("the state in queue '{}' was deleted or has expired; continuing "
-                                 "from this scheduler's last run",
-                                 schedule_queue_of(queue)));
-    turn_plan plan = work.runs.plan(shared, current_time());
+    correct_clock({before, work.active->broker_time(), current_time()});
+    if (shared.revision == 0)
+        report_missing_history(queue, work);
+    turn_plan plan = work.runs.plan(shared, corrected_time());
     std::optional<advice> problem = co_await work.active->publish(plan);
     run_log_.on_published(plan);
     work.runs.record(plan, shared);
@@ -240,6 +262,25 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     work.runs.commit(plan);
     work.has_history = true;
     co_return problem;
+}
+
+/// No queue argument overrides a policy that expires the history, and it leaves no trace.
+void driver::report_missing_history(const std::string& queue, const lane& work) {
+    const std::string state_queue = schedule_queue_of(queue);
+    if (work.is_new && !work.has_history)
+        return log_.info(
+            fmt::format("created queue '{}'; its entries start from now", state_queue));
+    const std::string problem =
+        work.has_history ? fmt::format("the state in queue '{}' was deleted or has expired; "
+                                       "continuing from this scheduler's last run",
+                                       state_queue)
+                         : fmt::format("queue '{}' holds no state, so its entries start from now; "
+                                       "unless this is their first start, missed runs are lost",
+                                       state_queue);
+    const advice_context context = make_advice_context(log_.tool(), to_, queue);
+    log_.important_warning(
+        fmt::format("{}. If a message-ttl or expires policy applies, exempt the queue: {}", problem,
+                    safe_policy(state_queue, context.vhost)));
 }
 
 void driver::on_turn_failed(lane& work, const advice& why) {

@@ -5,6 +5,7 @@
 #include <health/service_manager.hpp>
 #include <io/alarm_clock.hpp>
 #include <io/end_signals.hpp>
+#include <schedule/clock_offset.hpp>
 #include <schedule/options.hpp>
 #include <schedule/run_log.hpp>
 #include <schedule/turn.hpp>
@@ -41,6 +42,7 @@ class driver {
         std::string problem;      // of the last turn
         bool is_prepared = false; // its queues are known to exist
         bool has_history = false; // this scheduler has stored one
+        bool is_new = false;      // this scheduler has created its state queue
         bool is_starting = false; // a mistake in the set-up still ends the program
     };
 
@@ -51,10 +53,14 @@ class driver {
     void on_connection_event(const any_client_event& event);
     void on_connected();
 
+    instant corrected_time() const { return current_time() + clock_offset_; }
+    void correct_clock(const clock_reading& reading);
+
     void advance();
     void start_turns();
     asio::awaitable<void> run_turn(std::string queue, lane& work);
     asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
+    void report_missing_history(const std::string& queue, const lane& work);
     void on_turn_failed(lane& work, const advice& why);
 
     void fail(const advice& why);
@@ -75,6 +81,7 @@ class driver {
     client broker_;
     std::map<std::string, lane> lanes_; // by queue
     std::size_t turn_count_ = 0;
+    std::chrono::seconds clock_offset_{0};
     std::string alarm_; // why the broker blocks publishers; "" if it does not
     alarm_clock timer_;
     end_signals stop_signals_;

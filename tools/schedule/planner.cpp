@@ -84,6 +84,13 @@ void planner::set_entries(const std::vector<entry>& entries, instant now, bool m
     cursors_ = std::move(cursors);
 }
 
+void planner::on_clock_corrected(std::chrono::seconds change) {
+    connected_at_ += change;
+    for (auto& [key, place] : cursors_)
+        if (place.due_at == instant{}) // all others got their time in a turn, which checks it
+            place.done_until += change;
+}
+
 bool planner::needs_turn(instant now) const {
     return std::ranges::any_of(cursors_,
                                [now](const auto& each) { return each.second.needs_turn(now); });

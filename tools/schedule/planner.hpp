@@ -49,6 +49,8 @@ class planner {
     /// where the history ends. It may be called during a turn.
     void set_entries(const std::vector<entry>& entries, instant now, bool may_resume);
     void on_connected(instant now) { connected_at_ = now; }
+    /// The times that set_entries() and on_connected() got need `change` added.
+    void on_clock_corrected(std::chrono::seconds change);
 
     bool is_empty() const { return cursors_.empty(); }
     bool needs_turn(instant now) const;

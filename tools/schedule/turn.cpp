@@ -6,6 +6,7 @@
 #include <task_format/headers.hpp>
 #include <task_format/message_id.hpp>
 #include <task_format/property_builder.hpp>
+#include <task_format/task_parser.hpp>
 
 #include <asio/detached.hpp>
 #include <fmt/format.h>
@@ -19,6 +20,7 @@ constexpr std::string_view history_type = "taskwire.schedule.history";
 constexpr std::string_view marker_type = "taskwire.schedule.marker";
 
 constexpr std::chrono::seconds turn_wait_max{30};
+constexpr std::chrono::seconds marker_wait_max{10};
 
 advice explain_unconfirmed(const publish_outcome& outcome, const std::string& queue) {
     if (outcome.code() == reply_code::access_refused)
@@ -44,7 +46,7 @@ turn::turn(client broker, std::string queue)
       queue_(std::move(queue)),
       state_queue_(schedule_queue_of(queue_)) {}
 
-asio::awaitable<void> turn::prepare_queues(const shared_options& options, reporter& log) {
+asio::awaitable<bool> turn::prepare_queues(const shared_options& options, reporter& log) {
     const bool exists = co_await may_exist(broker_, queue_);
     if (!exists && !options.create)
         throw turn_error({fmt::format("queue '{}' does not exist", queue_),
@@ -59,23 +61,46 @@ asio::awaitable<void> turn::prepare_queues(const shared_options& options, report
     }
     const table server = co_await broker_.server_properties();
     const broker_version version = version_of(server);
-    const std::string difference = co_await declare_schedule_queue(broker_, queue_, version);
-    if (!difference.empty())
-        throw foreign_queue_error(state_queue_, difference);
+    const bool has_state_queue = co_await may_exist(broker_, state_queue_);
+    try {
+        const std::string difference = co_await declare_schedule_queue(broker_, queue_, version);
+        if (!difference.empty())
+            throw foreign_queue_error(state_queue_, difference);
+    } catch (const error& why) {
+        // Without the configure permission, an existing queue is used as it is.
+        if (why.code() != reply_code::access_refused || !has_state_queue)
+            throw;
+    }
+    co_return !has_state_queue;
 }
 
 /// Only a delivery shows that the turn is ours, so a first marker makes sure that there is one.
 /// The previous scheduler may store its history behind that marker, but not behind a second one.
+/// That one is then rejected: the queue dead-letters it to itself, stamped with the broker's time.
 asio::awaitable<history> turn::acquire() {
     const consumer_options unlimited{.prefetch_count = 0};
     publisher_ = co_await broker_.open_publisher();
     consumer_ = co_await broker_.open_consumer(state_queue_, unlimited);
     co_await append(marker_type, std::string());
     delivery message = co_await receive();
+    is_ours_ = true;
     const std::string nonce = uuid_source().next();
     co_await append(marker_type, nonce);
 
     history latest;
+    message = co_await read_up_to(nonce, std::move(message), latest);
+    co_await consumer_.reject(message, false);
+    message = co_await receive();
+    message = co_await read_up_to(nonce, std::move(message), latest);
+    broker_time_ = instant{std::chrono::seconds{failure_of(message).failed_at_s}};
+    if (broker_time_ == instant{})
+        throw foreign_queue_error(state_queue_, "its dead letters have no time");
+    last_read_ = message.id();
+    co_return latest;
+}
+
+/// Reads from `message` on, and returns the marker with that nonce.
+asio::awaitable<delivery> turn::read_up_to(std::string nonce, delivery message, history& latest) {
     while (message.body() != nonce) {
         if (message.properties().type == marker_type) {
             co_await consumer_.ack(message); // a backlog of markers must not use up the prefetch
@@ -88,8 +113,7 @@ asio::awaitable<history> turn::acquire() {
         }
         message = co_await receive();
     }
-    last_read_ = message.id();
-    co_return latest;
+    co_return message;
 }
 
 asio::awaitable<std::optional<advice>> turn::publish(turn_plan& plan) {
@@ -154,7 +178,12 @@ asio::awaitable<void> turn::append(std::string_view type, std::string body) {
 }
 
 asio::awaitable<delivery> turn::receive() {
-    std::optional<delivery> message = co_await consumer_.next_within(turn_wait_max);
+    const std::chrono::seconds wait_max = is_ours_ ? marker_wait_max : turn_wait_max;
+    std::optional<delivery> message = co_await consumer_.next_within(wait_max);
+    if (!message && is_ours_)
+        throw turn_error({fmt::format("queue '{}' did not return a message", state_queue_),
+                          "check its arguments with taskwire topology --schedule",
+                          exit_code::temporary});
     if (!message)
         throw turn_error({fmt::format("another consumer has held queue '{}' for {}s", state_queue_,
                                       turn_wait_max.count()),

@@ -26,10 +26,13 @@ class turn {
   public:
     turn(client broker, std::string queue);
 
-    /// Checks the work queue, or creates it with --create, and declares the state queue.
-    asio::awaitable<void> prepare_queues(const shared_options& options, reporter& log);
+    /// Checks the work queue, or creates it with --create, and declares the state queue. Returns
+    /// true if the state queue is new.
+    asio::awaitable<bool> prepare_queues(const shared_options& options, reporter& log);
     /// Waits for the turn, and returns the history.
     asio::awaitable<history> acquire();
+    /// What the broker's clock showed during acquire().
+    instant broker_time() const { return broker_time_; }
     /// Publishes the runs, and sets their `confirmed`. Returns the first failure, if any.
     asio::awaitable<std::optional<advice>> publish(turn_plan& plan);
     /// Stores the new history, and only then removes the old one.
@@ -46,6 +49,7 @@ class turn {
     void require_connection() const;
     asio::awaitable<void> append(std::string_view type, std::string body);
     asio::awaitable<delivery> receive();
+    asio::awaitable<delivery> read_up_to(std::string nonce, delivery message, history& latest);
 
     client broker_;
     std::string queue_;
@@ -53,6 +57,8 @@ class turn {
     publisher publisher_;
     consumer consumer_;
     delivery_id last_read_;
+    instant broker_time_;
+    bool is_ours_ = false;
     bool is_revoked_ = false;
     bool has_unrecorded_runs_ = false;
 };
