@@ -78,7 +78,7 @@ tools::input_options options_from(unsigned bits) {
     }
     if (has(14)) {
         options.csv.quoting = has(15) ? tools::csv_quoting::on : tools::csv_quoting::off;
-        tools::parse_json_path(has(15) ? ".a[1].b" : ".a", options.records_at);
+        tools::parse_json_path(has(15) ? ".a[1].b" : ".a", options.records_at.emplace());
     }
     return options;
 }
@@ -124,7 +124,7 @@ void run(fuzz::input in) {
                        "a row is a JSON object");
         return;
     }
-    if (options.records_at.size() == 1 && options.size_margin > 0 &&
+    if (options.records_at && options.records_at->size() == 1 && options.size_margin > 0 &&
         options.encoding == tools::text_encoding::utf8 &&
         stream.find('\0') == std::string_view::npos)
         compare_with_parser(stream, whole.bodies);

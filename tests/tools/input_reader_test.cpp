@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -62,7 +63,7 @@ read_result read_records(std::string_view text) {
 
 read_result read_records_at(const std::string& path, std::string_view text) {
     input_options options{.format = input_format::json_records};
-    REQUIRE(parse_json_path(path, options.records_at).empty());
+    REQUIRE(parse_json_path(path, options.records_at.emplace()).empty());
     return read_text(options, text);
 }
 
@@ -172,12 +173,52 @@ TEST_CASE("a row that may be a header is reported, and an ordinary gap is not") 
 
 TEST_CASE("a column without a name has its number as key, unless it is empty") {
     for (const char* each : {",a,b\n0,x,y\n", ",a,b,,\n0,x,y,,\n", "\"\",\"a\",\"b\"\n\"0\",x,y\n",
-                             "\"a\"\t\"b\"\n\"0\"\tx\ty\n", "\"a\" \"b\"\n\"0\" x y\n"})
+                             "\"a\" \"b\"\n\"0\" x y\n"})
         CHECK(read_csv(each).tasks == "{\"1\":\"0\",\"a\":\"x\",\"b\":\"y\"}\n");
     CHECK(read_csv(",0,1\n0,x,y\n").mentions(R"({"_1":"0","0":"x","1":"y"})"));
     CHECK(read_csv("a,,b\n1,,2\n3,x,4\n").mentions(R"({"a":"1","2":"","b":"2"})"));
     // The value comes after the sample.
     CHECK(read_csv("a,b,\n1,2,x\n", {.separator = ',', .header_line = 1}).mentions(R"("3":"x")"));
+}
+
+TEST_CASE("only R's own layout may lack the name of its first column") {
+    for (const char* each : {"\"a\",\"b\"\n\"1\",\"x\",\"p\"\n", "\"a\"\t\"b\"\n\"0\"\tx\ty\n"})
+        CHECK(read_csv(each).tasks.starts_with("line 1: the header has fewer cells"));
+    CHECK(read_csv("\"x\"\n\"1\" 7\n\"2\" 8\n").tasks.starts_with(R"({"1":"1","x":"7"})"));
+    CHECK(read_csv("\"a\" \"b\"\n\"1\" \"5\\\" x\" 2\n").mentions(R"("a":"5\" x","b":"2")"));
+}
+
+TEST_CASE("a single column keeps a value with a separator, and a quoted empty one") {
+    for (const std::string value : {"x;y", "x,y", "x|y"})
+        for (const char* end : {"\n", "\nc\n"})
+            CHECK(read_csv("tags\na\nb\n" + value + end).mentions(R"({"tags":")" + value));
+    CHECK(read_csv("Monthly report\nMay\nid,name\n").tasks.starts_with("line 1: the header"));
+    CHECK(read_csv("x\n\"\"\n\n\" \"\n").tasks == "{\"x\":\"\"}\n{\"x\":\" \"}\n");
+}
+
+TEST_CASE("missing values, an index and a gap do not make a row look like a header") {
+    for (const char* each : {"name,n\nann,NA\nbob,2\ncy,4\n", "name,n\nann,-\nbob,2\ncy,4\n",
+                             "name,n\nann,1\n\nbob,null\ncy,4\n", ",city\nann,rome\nbob,oslo\n",
+                             "name,city\nann,rome\nbob,oslo\n\ncy,bern\ndi,riga\n"}) {
+        CAPTURE(each);
+        CHECK(read_csv(each).tasks.starts_with('{'));
+        CHECK(read_csv(each).warnings.empty());
+    }
+}
+
+TEST_CASE("tab-separated text does not lose quotes silently") {
+    const std::string text = "a\tb\n\"x\"\t1\n";
+    CHECK(read_csv(text + "5\" disk\t2\n").tasks.starts_with("line 2: a cell is in quotes"));
+    CHECK(read_csv(text).warnings.starts_with("line 2: quotes around a cell are removed"));
+    CHECK(read_csv(text, {.quoting = csv_quoting::on}).warnings.empty());
+    CHECK(read_csv("a\tb\n\"x, y\"\t1\n").warnings.empty());
+}
+
+TEST_CASE("rows are read as soon as the sample is complete") {
+    input_reader reader({.format = input_format::csv});
+    reader.read("a,b\n", more_input::expected);
+    for (std::size_t row = 1; row < 30; ++row)
+        CHECK(reader.read("1,2\n", more_input::expected).records.size() == (row == 29 ? row : 0));
 }
 
 TEST_CASE("quotes do not join rows silently") {
@@ -196,7 +237,9 @@ TEST_CASE("spaces can surround a quoted cell") {
     CHECK(read_csv("\"a\", \"b\"\n\"x\",  \"y, \"\"z\"\"\" \n")
               .mentions(R"({"a":"x","b":"y, \"z\""})"));
     CHECK(read_csv("a,b\n1, \"Big\" desk\n").mentions(R"("b":" \"Big\" desk")"));
-    CHECK(read_csv("a,b\n1, \"x\n").tasks.starts_with("2: a quote after a space"));
+    CHECK(read_csv("a,b\n1, \"x\n").mentions(R"({"a":"1","b":" \"x"})"));
+    CHECK(read_csv("a,b,c\n1, \"x,y\n").mentions(R"({"a":"1","b":" \"x","c":"y"})"));
+    CHECK(read_csv("a,b\n\"1\", \"x\ny\"\n").tasks.starts_with("2: a quote after a space"));
     CHECK(read_csv("a,b\n1, \"x\"\n", {.quoting = csv_quoting::on}).mentions(R"(" \"x\"")"));
 }
 
@@ -332,6 +375,7 @@ TEST_CASE("a path selects the records of each document") {
     CHECK(read_records_at(R"(.[1]."a.b")", R"([{"a.b":[0]},{"a.b":[1]},{"a.b":[2]}])").tasks ==
           "1\n");
     CHECK(read_records_at(".", "[1]").tasks == "1\n");
+    CHECK(read_records_at(".", "{}").tasks.starts_with("line 1: the document is not an array"));
     CHECK(read_records_at(".a.z", page).tasks ==
           "line 1: the document has no .a.z; check --records-at; the keys there include b, c");
     CHECK(read_records_at(".a", page).tasks.starts_with("line 1: .a is not an array"));
@@ -341,6 +385,27 @@ TEST_CASE("a path selects the records of each document") {
     json_path path;
     for (const char* each : {"", "..a", ".a.", ".a[", ".a[-1]", ".a[].b", ".\"a"})
         CHECK_FALSE(parse_json_path(each, path).empty());
+}
+
+TEST_CASE("wherever a page is cut, only its whole elements become tasks") {
+    const std::string array = R"([12,"ab",{"c":[3]},[4]])";
+    const std::set<std::string_view> elements{"12", "ab", R"({"c":[3]})", "[4]"};
+    for (const bool has_path : {false, true}) {
+        const std::string page = has_path ? R"({"i":)" + array + "}" : array;
+        input_options options{.format = input_format::json_records};
+        if (has_path)
+            options.records_at = json_path{{.name = "i"}};
+        for (std::size_t size = 1; size < page.size(); ++size) {
+            const std::string text = page.substr(0, size).append("\n").append(page).append(page);
+            CAPTURE(text);
+            input_reader reader(options);
+            const record_batch& batch = reader.read(text, more_input::none);
+            CHECK(batch.fault);
+            for (const record& each : batch.records)
+                CHECK((!each.fault.empty() || elements.contains(each.body)));
+        }
+    }
+    CHECK(read_records("[{}\n1\n2]").tasks == "{}\n1\n2\n");
 }
 
 TEST_CASE("plain lines that look like another format get one warning") {

@@ -20,39 +20,43 @@ namespace {
 constexpr std::string_view usual_separators = ",;\t|";
 constexpr std::size_t sample_row_count = 30;
 constexpr std::size_t notes_row_count = 1'000; // are sampled if the first rows look like notes
-constexpr std::size_t sample_size_max = std::size_t{1} << 20U;
 constexpr std::size_t shown_name_size = 40;
 
 std::string quoted_name(std::string_view name) {
     return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
 }
 
-/// `"name" "town"`, as R's write.table starts a file. No other separator allows that.
-bool starts_with_spaced_names(std::string_view text) {
+/// `"name" "town"`, or a single `"name"` above `"1" `, as R's write.table starts a file. No other
+/// separator allows that.
+bool starts_like_r_table(std::string_view text) {
     const std::size_t end = text.find_first_of("\"\r\n", 1);
-    return text.starts_with('"') && end != std::string_view::npos &&
-           text.substr(end).starts_with(R"(" ")");
+    if (!text.starts_with('"') || end == std::string_view::npos)
+        return false;
+    text.remove_prefix(end);
+    return text.starts_with(R"(" ")") || text.starts_with("\"\n\"1\" ") ||
+           text.starts_with("\"\r\n\"1\" ");
 }
 
 /// Finds a layout step by step. Each step can set its fault.
 class layout_finder {
   public:
     layout_finder(std::string_view text, more_input more, const csv_options& options)
-        : text_(text.substr(0, sample_size_max)),
-          is_whole_(more == more_input::none && text.size() <= sample_size_max),
-          can_grow_(more != more_input::none && text.size() <= sample_size_max),
+        : text_(text.substr(0, csv_sample_size_max)),
+          is_whole_(more == more_input::none && text.size() <= csv_sample_size_max),
+          can_grow_(more != more_input::none && text.size() <= csv_sample_size_max),
           is_hurried_(more == more_input::abandoned),
           options_(options),
           layout_{.separator = options.separator} {}
 
-    std::optional<csv_layout> find() {
+    std::variant<csv_layout, missing_lines> find() {
         skip_known_lines();
-        if (!layout_.separator && options_.quoting != csv_quoting::off &&
-            starts_with_spaced_names(rest()))
+        layout_.is_r_table = !layout_.separator && options_.quoting != csv_quoting::off &&
+                             starts_like_r_table(rest());
+        if (layout_.is_r_table)
             layout_.separator = ' ';
         const std::vector<csv_sample> samples = take_samples();
         if (samples.empty())
-            return std::nullopt;
+            return missing_;
         if (row_count() > 1)
             layout_.fault = check_csv_format(rest());
         const csv_sample sample = choose_sample(samples);
@@ -65,7 +69,7 @@ class layout_finder {
             std::span(sample.rows).subspan(is_header_known() ? 0 : find_header(sample));
         const bool may_be_notes = !is_header_known() && looks_like_notes(table);
         if (may_be_notes && lacks_lines_after_notes())
-            return std::nullopt;
+            return missing_;
         check_quoting(table);
         if (!is_header_known())
             check_header(sample, table);
@@ -109,20 +113,28 @@ class layout_finder {
     }
 
     csv_sample sample_with(std::optional<char> separator) const {
-        return take_sample(rest(), is_whole_, {separator, options_.quoting}, layout_.first_line,
-                           row_count());
+        return take_sample(rest(), is_whole_, {separator, options_.quoting, layout_.is_r_table},
+                           layout_.first_line, row_count());
     }
     std::size_t row_count() const {
         return layout_.separator && is_header_known() ? 1 : sample_row_count;
     }
 
+    /// Notes how many lines are missing. The last row may be complete but for the LF after its CR.
+    bool lacks_rows(const csv_sample& sample, std::size_t count) {
+        if (sample.rows.size() >= count)
+            return false;
+        missing_.count = count - sample.rows.size() - 1;
+        return true;
+    }
+
     /// One for each possible separator; none if more text is needed.
-    std::vector<csv_sample> take_samples() const {
+    std::vector<csv_sample> take_samples() {
         std::vector<csv_sample> result;
         for (const char each : layout_.separator ? std::string(1, *layout_.separator)
                                                  : std::string(usual_separators)) {
             result.push_back(sample_with(each));
-            if (can_grow_ && result.back().rows.size() < (is_hurried_ ? 1 : row_count()))
+            if (can_grow_ && lacks_rows(result.back(), is_hurried_ ? 1 : row_count()))
                 return {};
         }
         return result;
@@ -185,6 +197,15 @@ class layout_finder {
                                  ? joined_rows
                                  : "a cell starts with a quote, but is not a quoted cell"),
                  std::string(quoting_remedy));
+        const auto quoted = std::ranges::find_if(table, [](const sample_row& row) {
+            return row.source.starts_with('"') || row.source.find("\t\"") != std::string_view::npos;
+        });
+        const auto bare = std::ranges::find_if(table, has_bare_quote);
+        if (layout_.may_lack_quoting && quoted != table.end() && bare != table.end())
+            fail(fmt::format("line {}: a cell is in quotes, but line {} has a quote as an ordinary "
+                             "character",
+                             quoted->line, bare->line),
+                 std::string(quoting_remedy));
     }
 
     void fail_between(const sample_row& header, const sample_row& rival) {
@@ -226,8 +247,8 @@ class layout_finder {
     csv_sample sample_lines() const {
         return take_sample(rest(), is_whole_, {std::nullopt, csv_quoting::off}, 1, notes_row_count);
     }
-    bool lacks_lines_after_notes() const {
-        return can_grow_ && !is_hurried_ && sample_lines().rows.size() < notes_row_count;
+    bool lacks_lines_after_notes() {
+        return can_grow_ && !is_hurried_ && lacks_rows(sample_lines(), notes_row_count);
     }
 
     /// Notes can fill the whole sample, and so also mislead the choice of the separator.
@@ -292,14 +313,11 @@ class layout_finder {
         }
     }
 
+    /// Only spaces show that R wrote the file. Otherwise the missing name could be that of any
+    /// column.
     void add_column_of_row_names(std::span<const sample_row> table) {
-        if (options_.allows_ragged_rows || !has_row_names(table))
-            return;
-        layout_.columns.emplace_back();
-        layout_.warnings.push_back(
-            fmt::format("line {} lacks one name, so the first column is taken as row names; if "
-                        "that is wrong, give --columns",
-                        table.front().line));
+        if (layout_.separator == ' ' && !options_.allows_ragged_rows && has_row_names(table))
+            layout_.columns.emplace_back();
     }
 
     void warn_of_doubtful_header(std::span<const sample_row> table) {
@@ -379,12 +397,13 @@ class layout_finder {
     bool is_hurried_;
     const csv_options& options_;
     csv_layout layout_;
+    missing_lines missing_;
 };
 
 } // namespace
 
-std::optional<csv_layout> find_layout(std::string_view text, more_input more,
-                                      const csv_options& options) {
+std::variant<csv_layout, missing_lines> find_layout(std::string_view text, more_input more,
+                                                    const csv_options& options) {
     return layout_finder(text, more, options).find();
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 namespace taskwire::tools {
@@ -32,6 +33,7 @@ struct csv_column {
 struct csv_layout {
     std::optional<char> separator = {}; // none for a single column
     std::vector<csv_column> columns = {};
+    bool is_r_table = false;       // as R's write.table writes it by default
     bool may_lack_quoting = false; // it has tabs, and its first rows need no quotes
     std::size_t preamble_size = 0; // bytes before the first row
     std::uint64_t first_line = 1;  // of the first row
@@ -39,10 +41,18 @@ struct csv_layout {
     std::optional<input_fault> fault = {};
 };
 
-/// Finds the layout from the start of a file in UTF-8. Returns nothing if it needs more text. The
-/// result does not depend on how much more than that it gets.
-std::optional<csv_layout> find_layout(std::string_view text, more_input more,
-                                      const csv_options& options);
+/// The layout cannot be found before the text has this many more line ends, or has outgrown
+/// csv_sample_size_max.
+struct missing_lines {
+    std::size_t count = 0;
+};
+
+inline constexpr std::size_t csv_sample_size_max = std::size_t{1} << 20U;
+
+/// Finds the layout from the start of a file in UTF-8. The result does not depend on how much more
+/// text it gets than it needs.
+std::variant<csv_layout, missing_lines> find_layout(std::string_view text, more_input more,
+                                                    const csv_options& options);
 
 std::string describe_possible_header(std::uint64_t line);
 

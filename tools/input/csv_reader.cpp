@@ -18,8 +18,7 @@ void csv_reader::read(std::string_view chunk, more_input more, record_batch& out
     dropped_ += std::exchange(taken_, 0);
     buffer_ += chunk;
     if (!scanner_)
-        if (auto layout = find_layout(buffer_, more, options_))
-            start(*std::move(layout), out);
+        try_to_start(chunk, more, out);
     if (!scanner_)
         return;
     while (const csv_row* const row =
@@ -47,8 +46,15 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     const std::size_t at = std::exchange(taken_, taken_ + row.size);
     const std::string_view source = std::string_view(buffer_).substr(at, row.size);
     watch_for_header(row, out);
-    if (is_skipped(row, out))
+    // In a single column, `""` is how writers tell an empty value from an empty line.
+    const bool is_quoted_value = keys_.size() == 1 && source.starts_with('"');
+    if (!is_quoted_value && is_skipped(row, out))
         return;
+    if (layout_.may_lack_quoting && row.has_needless_quotes &&
+        !std::exchange(has_reported_quotes_, true))
+        out.warnings.push_back(
+            fmt::format("line {}: quotes around a cell are removed, here and below; {}", row.line,
+                        quoting_remedy));
     std::string& body = bodies_.emplace_back();
     std::string fault = write_object(row, body);
     if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
@@ -80,7 +86,8 @@ void csv_reader::add_piece(std::size_t size, std::uint64_t line, bool ends, reco
                            .ends = ends});
 }
 
-/// A row of words after an empty row may start a table, unless another empty row follows it.
+/// A row of words after an empty row may start a table, unless another empty row follows it,
+/// or the two rows above and the one below are words, too.
 void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
     if (has_reported_header_ || options_.header_line || options_.lacks_header)
         return;
@@ -89,12 +96,29 @@ void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
     const bool follows_empty_row = std::exchange(follows_empty_row_, is_empty);
     if (is_empty)
         return;
-    has_reported_header_ = previous != 0;
+    word_row_count_ = looks_like_header(row.cells) ? word_row_count_ + 1 : 0;
+    has_reported_header_ = previous != 0 && word_row_count_ < 4;
     if (has_reported_header_)
         out.warnings.push_back(describe_possible_header(previous));
     else if (follows_empty_row && row.cells.size() > 1 && !row.cells[1].empty() &&
-             looks_like_header(row.cells) && !repeats_header(row))
+             word_row_count_ > 0 && std::ranges::none_of(row.cells, is_missing_value) &&
+             !repeats_header(row))
         possible_header_line_ = row.line;
+}
+
+/// Each attempt reads the buffer from its start, so it waits for the lines that the last one
+/// lacked.
+void csv_reader::try_to_start(std::string_view chunk, more_input more, record_batch& out) {
+    const auto is_line_end = [](char each) { return each == '\n' || each == '\r'; };
+    const auto added = static_cast<std::size_t>(std::ranges::count_if(chunk, is_line_end));
+    missing_.count -= std::min(added, missing_.count);
+    if (missing_.count > 0 && more == more_input::expected && buffer_.size() <= csv_sample_size_max)
+        return;
+    auto found = find_layout(buffer_, more, options_);
+    if (auto* const layout = std::get_if<csv_layout>(&found))
+        start(std::move(*layout), out);
+    else
+        missing_ = std::get<missing_lines>(found);
 }
 
 void csv_reader::start(csv_layout layout, record_batch& out) {
@@ -104,7 +128,8 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
     out.warnings = std::move(layout.warnings);
     taken_ = layout.preamble_size;
     out.preamble = std::string_view(buffer_).substr(0, taken_);
-    scanner_.emplace(csv_dialect{layout.separator, options_.quoting}, layout.first_line);
+    scanner_.emplace(csv_dialect{layout.separator, options_.quoting, layout.is_r_table},
+                     layout.first_line);
     layout_ = std::move(layout);
     for (const csv_column& each : layout_.columns) {
         append_json_string(keys_.emplace_back(), each.key);

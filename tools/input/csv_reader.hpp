@@ -26,6 +26,7 @@ class csv_reader {
     void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
+    void try_to_start(std::string_view chunk, more_input more, record_batch& out);
     void start(csv_layout layout, record_batch& out);
     void add_row(const csv_row& row, bool spans_lines, record_batch& out);
     void add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out);
@@ -37,6 +38,7 @@ class csv_reader {
     csv_options options_;
     bool keeps_empty_rows_;
     std::size_t size_max_;
+    missing_lines missing_;
     csv_layout layout_;
     std::optional<csv_scanner> scanner_; // once the layout is known
     std::vector<std::string> keys_;      // of the columns, in JSON
@@ -44,7 +46,9 @@ class csv_reader {
     bool is_in_large_row_ = false;
     bool follows_empty_row_ = false;
     std::uint64_t possible_header_line_ = 0; // of the previous row, or 0
+    std::uint64_t word_row_count_ = 0;       // consecutive rows that could be headers
     bool has_reported_header_ = false;
+    bool has_reported_quotes_ = false;
     std::string buffer_;
     std::size_t taken_ = 0;     // bytes of buffer_ that are out
     std::uint64_t dropped_ = 0; // bytes of the stream before buffer_

@@ -1,6 +1,9 @@
 #include <input/csv_sample.hpp>
 
+#include <encoding/text.hpp>
+
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <map>
 #include <span>
@@ -66,7 +69,8 @@ bool is_prose(const sample_row& row) {
 
 /// True if `heading` has a word in this column, and all values of `rows` there are data.
 bool names_data(const sample_row& heading, std::span<const sample_row> rows, std::size_t column) {
-    if (!is_filled(heading.cells[column]) || is_data(heading.cells[column]))
+    if (!is_filled(heading.cells[column]) || is_missing_value(heading.cells[column]) ||
+        is_data(heading.cells[column]))
         return false;
     bool has_value = false;
     for (const sample_row& row : rows) {
@@ -93,6 +97,14 @@ bool lists_years(const sample_row& row) {
         ++count;
     }
     return count >= 4;
+}
+
+/// True if the last row is more likely one more value of a single column than a header without
+/// rows.
+bool ends_single_column(std::span<const sample_row> rows) {
+    const std::size_t title_count_max = has_several_words(rows.front()) ? 3 : 1;
+    return !rows.back().follows_empty_row && is_name(rows.front().cells.front()) &&
+           rows.size() - 1 > title_count_max;
 }
 
 struct mode {
@@ -152,6 +164,8 @@ std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_heade
         std::ranges::find_if(sample.rows, [&](const auto& row) { return size_of(row) > 1; });
     const auto undivided = static_cast<std::size_t>(std::ranges::count(sample.rows, 1U, size_of));
     const auto titles = static_cast<std::size_t>(table - sample.rows.begin());
+    if (titles + 1 == sample.rows.size() && ends_single_column(sample.rows))
+        return 0;
     return titles > 0 && undivided > titles && undivided > count ? 0 : count;
 }
 
@@ -204,6 +218,13 @@ bool has_number(const sample_row& row) {
 
 bool looks_like_header(std::span<const std::string> cells) {
     return std::ranges::all_of(cells.first(width_of(cells)), is_name);
+}
+
+bool is_missing_value(std::string_view cell) {
+    static constexpr std::array<std::string_view, 17> markers{
+        "NA",   "na",  "<NA>", "NaN", "nan", "NaT", "NULL", "null", "None",
+        "none", "Inf", "inf",  "\\N", "-",   "--",  ".",    "?"};
+    return std::ranges::count(markers, trimmed(cell)) > 0;
 }
 
 bool stands_out(std::span<const sample_row> rows) {
@@ -271,9 +292,20 @@ const sample_row* find_rival_header(std::span<const sample_row> rows) {
 bool may_have_second_header(std::span<const sample_row> rows) {
     if (rows.size() < 3 || rows[1].width() < 2 || has_number(rows[1]))
         return false;
-    const bool has_more_names = std::ranges::count_if(rows[1].cells, is_filled) >
-                                std::ranges::count_if(rows[0].cells, is_filled);
+    // The index of pandas and R has no name, so the first column does not count.
+    const auto count_names = [](const sample_row& row) {
+        return std::ranges::count_if(std::span(row.cells).subspan(1), is_filled);
+    };
+    const bool has_more_names = count_names(rows[1]) > count_names(rows[0]);
     return (has_more_names && looks_like_header(rows[1].cells)) || stands_out(rows.subspan(1));
+}
+
+bool has_bare_quote(const sample_row& row) {
+    const auto has_quote = [](const std::string& cell) {
+        return cell.find('"') != std::string::npos;
+    };
+    return row.source.find(R"("")") == std::string_view::npos &&
+           std::ranges::any_of(row.cells, has_quote);
 }
 
 bool has_row_names(std::span<const sample_row> rows) {
@@ -281,8 +313,8 @@ bool has_row_names(std::span<const sample_row> rows) {
     const auto starts_with_name = [&header](const sample_row& row) {
         return row.source.starts_with('"') && row.width() == header.cells.size() + 1;
     };
-    return rows.size() > 1 && header.cells.size() > 1 && header.source.starts_with('"') &&
-           std::ranges::all_of(rows.subspan(1), starts_with_name);
+    return rows.size() > 1 && (header.cells.size() > 1 || rows[1].source.starts_with(R"("1" )")) &&
+           header.source.starts_with('"') && std::ranges::all_of(rows.subspan(1), starts_with_name);
 }
 
 } // namespace taskwire::tools

@@ -56,6 +56,9 @@ bool has_number(const sample_row& row);
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
 bool looks_like_header(std::span<const std::string> cells);
 
+/// True for `NA`, `null` and the like, which stand for a value and are no names.
+bool is_missing_value(std::string_view cell);
+
 /// True if the first row has a word in a column where all others have numbers, paths or addresses.
 bool stands_out(std::span<const sample_row> rows);
 
@@ -70,6 +73,9 @@ const sample_row* find_rival_header(std::span<const sample_row> rows);
 
 /// True if the second row looks like a header, too.
 bool may_have_second_header(std::span<const sample_row> rows);
+
+/// True if a quote in the row is neither doubled nor around a cell, which no writer of CSV allows.
+bool has_bare_quote(const sample_row& row);
 
 /// True if the rows start with a quoted name for which the header has no cell, as R writes them.
 bool has_row_names(std::span<const sample_row> rows);

@@ -44,6 +44,7 @@ const csv_row* csv_scanner::scan(std::string_view text, bool is_last) {
         row_.size = 0;
         row_.line = line_;
         row_.fault = {};
+        row_.has_needless_quotes = false;
         place_ = place::cell_start;
     }
     while (row_.size < text.size()) {
@@ -73,7 +74,11 @@ std::size_t csv_scanner::discard() {
 }
 
 void csv_scanner::take(char next) {
-    if (place_ == place::quoted && next == '"') {
+    const bool is_escaped = std::exchange(follows_backslash_, next == '\\') && dialect_.has_escapes;
+    if (place_ == place::quoted && next == '"' && is_escaped) {
+        if (!row_.cells.back().empty()) // discard() may have taken the backslash
+            row_.cells.back().back() = next;
+    } else if (place_ == place::quoted && next == '"') {
         place_ = place::after_quote;
     } else if (place_ == place::quoted || (place_ == place::after_quote && next == '"')) {
         row_.cells.back() += next;
@@ -112,8 +117,11 @@ void csv_scanner::take_text(char next) {
 /// A padded cell is kept as it is written until its end shows whether it is quoted.
 void csv_scanner::end_cell() {
     std::string& cell = row_.cells.back();
-    if (place_ == place::padded_open) {
-        row_.fault = doubtful_padded_quote;
+    has_quoted_cells_ =
+        has_quoted_cells_ || place_ == place::after_quote || place_ == place::padded_closed;
+    if (place_ == place::after_quote) {
+        row_.has_needless_quotes =
+            row_.has_needless_quotes || cell.find_first_of("\t\r\n\",;") == std::string::npos;
     } else if (place_ == place::padded_closed && cell.find('"') != std::string::npos) {
         if (auto value = unquote_padded(cell))
             cell = *std::move(value);
@@ -122,7 +130,25 @@ void csv_scanner::end_cell() {
     }
 }
 
+/// A quote after a space is still open at the end of the line. It is an ordinary character, unless
+/// the file quotes other cells: then this one may continue in the next line.
+void csv_scanner::end_padded_quote() {
+    std::string& cell = row_.cells.back();
+    const std::size_t end = std::min(cell.find(dialect_.separator.value_or('\n')), cell.size());
+    const std::string rest = cell.substr(end);
+    if (has_quoted_cells_ || rest.find('"') != std::string::npos) {
+        row_.fault = doubtful_padded_quote;
+        return;
+    }
+    cell.resize(end);
+    place_ = place::unquoted;
+    for (const char next : rest)
+        take(next);
+}
+
 const csv_row* csv_scanner::end_row() {
+    if (place_ == place::padded_open)
+        end_padded_quote();
     end_cell();
     place_ = place::before_row;
     return &row_;

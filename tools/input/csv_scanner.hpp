@@ -18,13 +18,15 @@ enum class csv_quoting {
 struct csv_dialect {
     std::optional<char> separator = {}; // none for a single column
     csv_quoting quoting = csv_quoting::detected;
+    bool has_escapes = false; // \" is a quote in a quoted cell, as R writes it
 };
 
 struct csv_row {
     std::vector<std::string> cells = {};
-    std::size_t size = 0;        // bytes, including the line end
-    std::uint64_t line = 0;      // where it starts
-    std::string_view fault = {}; // "" if it is well-formed
+    std::size_t size = 0;             // bytes, including the line end
+    std::uint64_t line = 0;           // where it starts
+    std::string_view fault = {};      // "" if it is well-formed
+    bool has_needless_quotes = false; // around a cell that no spreadsheet would quote
 
     /// True for a line of white space, or of nothing but separators.
     bool is_empty() const;
@@ -64,11 +66,14 @@ class csv_scanner {
     void take(char next);
     void take_text(char next);
     void end_cell();
+    void end_padded_quote();
     const csv_row* end_row();
 
     csv_dialect dialect_;
     std::uint64_t line_;
     place place_ = place::before_row;
+    bool follows_backslash_ = false;
+    bool has_quoted_cells_ = false; // in any row so far
     csv_row row_;
 };
 

@@ -25,7 +25,7 @@ struct input_options {
     /// Of CSV and JSON records. A byte order mark overrides it, and UTF-16 needs none.
     text_encoding encoding = text_encoding::utf8;
     bool suggests_format = true; // if plain lines look like CSV or JSON
-    json_path records_at = {};
+    std::optional<json_path> records_at = {};
     /// A row or record can be longer than its body, so a reader holds this much more than
     /// `records.size_max`.
     std::size_t size_margin = std::size_t{64} * 1024;

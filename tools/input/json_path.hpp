@@ -40,7 +40,6 @@ class json_path_finder {
     /// including its closing bracket. Do not call it again after it has set `fault`.
     bool take(char next, std::uint64_t line, std::optional<input_fault>& fault);
 
-    bool has_path() const { return !path_.empty(); }
     bool is_in_document() const { return depth_ > 0; }
     std::uint64_t document_line() const { return document_line_; }
 

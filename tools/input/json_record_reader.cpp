@@ -60,6 +60,11 @@ bool looks_like_json_lines(std::string_view text) {
     return true;
 }
 
+input_fault describe_open_array(std::uint64_t line) {
+    return {fmt::format("line {}: the array that starts here is not closed", line),
+            "check whether the input is complete"};
+}
+
 input_fault describe_nulls(std::uint64_t line) {
     return {fmt::format("line {}: the input has null instead of records", line),
             "check the command that wrote it, or select the records with --records-at; to publish "
@@ -94,14 +99,18 @@ void json_record_reader::read(std::string_view chunk, more_input more, record_ba
     }
 }
 
-/// Commas between records are optional, because one too many or too few is not ambiguous.
+/// Commas between records are optional, except where end_held_record() needs them.
 void json_record_reader::take_between_records(char next, record_batch& out) {
+    if (is_held_ && !is_json_space(next))
+        end_held_record(next, out);
+    if (out.fault)
+        return;
     const bool is_mark = next == utf8_mark[mark_size_];
     mark_size_ = is_mark ? (mark_size_ + 1) % utf8_mark.size() : 0;
     const bool is_filler = is_mark || is_json_space(next) || next == ',';
     if (is_filler && (array_line_ != 0 || !finder_.is_in_document()))
         return;
-    if (array_line_ == 0 && finder_.has_path()) {
+    if (array_line_ == 0 && has_path_) {
         array_line_ = finder_.take(next, line_, out.fault) ? line_ : 0;
     } else if (next == '[' && array_line_ == 0) {
         array_line_ = line_;
@@ -172,12 +181,31 @@ void json_record_reader::end_record(record_batch& out, bool is_cut_short) {
     if (is_too_large())
         return add_piece(true, out);
     std::string fault = is_cut_short ? "the input ends within this record" : check_json(source_);
+    is_held_ = array_line_ != 0 && fault.empty() && (has_path_ || !compact_.starts_with('{'));
+    if (is_held_)
+        return;
     if (number_ > 0 || array_line_ != 0 || compact_ != "null" || !fault.empty())
         add_value(std::move(fault), out);
     else
         null_lines_.push_back(first_line_);
     if (null_lines_.size() == leading_null_count_max)
         out.fault = describe_nulls(null_lines_.front());
+    source_.clear();
+    compact_.clear();
+}
+
+/// If a document is cut within its array, the next document looks like an element, and a number
+/// may have lost digits. Only the missing comma shows that. Without a path, documents are arrays.
+void json_record_reader::end_held_record(char next, record_batch& out) {
+    const bool is_cut =
+        !is_one_of(next, ",]") && (has_path_ || compact_.starts_with('[') || next == '[');
+    add_value(is_cut ? "no comma or bracket follows this value, so it may be cut short, or be the "
+                       "next document"
+                     : "",
+              out);
+    if (is_cut)
+        out.fault = describe_open_array(array_line_);
+    is_held_ = false;
     source_.clear();
     compact_.clear();
 }
@@ -213,7 +241,7 @@ record& json_record_reader::add_record(std::uint64_t line, record_batch& out) {
 
 /// Without the wrapper, an array would be split when it is read again, and null refused.
 bool json_record_reader::needs_wrapper() const {
-    return finder_.has_path() || compact_.starts_with('[') || compact_ == "null";
+    return has_path_ || compact_.starts_with('[') || compact_ == "null";
 }
 
 void json_record_reader::add_value(std::string fault, record_batch& out) {
@@ -264,9 +292,10 @@ void json_record_reader::add_leading_nulls(record_batch& out) {
 void json_record_reader::finish(record_batch& out) {
     if (is_in_record_)
         end_record(out, array_line_ != 0); // a number may lack digits
+    if (is_held_)
+        end_held_record('\0', out);
     if (array_line_ != 0) {
-        out.fault = {fmt::format("line {}: the array that starts here is not closed", array_line_),
-                     "check whether the input is complete"};
+        out.fault = describe_open_array(array_line_);
     } else if (finder_.is_in_document()) {
         out.fault = {fmt::format("line {}: the document that starts here is not closed",
                                  finder_.document_line()),

@@ -22,8 +22,11 @@ class json_record_reader {
     /// With a `path`, the records are the elements of the array there, in each top-level value. A
     /// record of more than `size_max` bytes without white space is passed on in pieces, as too
     /// large.
-    json_record_reader(const json_path& path, std::size_t size_max)
-        : finder_(path), wrapper_(wrapper_for(path)), size_max_(size_max) {}
+    json_record_reader(const std::optional<json_path>& path, std::size_t size_max)
+        : has_path_(path.has_value()),
+          finder_(path.value_or(json_path{})),
+          wrapper_(wrapper_for(path.value_or(json_path{}))),
+          size_max_(size_max) {}
 
     /// Adds the records that `chunk` completes to `out`. Do not call it again after a fault.
     void read(std::string_view chunk, more_input more, record_batch& out);
@@ -34,6 +37,7 @@ class json_record_reader {
     void take(char next, record_batch& out);
     bool is_too_large() const;
     void end_record(record_batch& out, bool is_cut_short = false);
+    void end_held_record(char next, record_batch& out);
     void split_lines(record_batch& out);
     record& add_record(std::uint64_t line, record_batch& out);
     bool needs_wrapper() const;
@@ -42,12 +46,14 @@ class json_record_reader {
     void add_leading_nulls(record_batch& out);
     void finish(record_batch& out);
 
+    bool has_path_;
     json_path_finder finder_;
     json_wrapper wrapper_;
     std::size_t size_max_;
 
     // the record that is being read
     bool is_in_record_ = false;
+    bool is_held_ = false;    // it is complete, and waits for the comma or bracket after it
     bool has_pieces_ = false; // its start has been passed on
     bool are_pieces_wrapped_ = false;
     char last_token_ = '\0';      // its last byte that is not white space

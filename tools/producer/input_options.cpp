@@ -180,7 +180,7 @@ const char* option_of(const input_options& input) {
     case input_format::csv:
         return "--csv";
     case input_format::json_records:
-        return input.records_at.empty() ? "--records" : "--records-at";
+        return input.records_at ? "--records-at" : "--records";
     case input_format::plain:
         break;
     }
