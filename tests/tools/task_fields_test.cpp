@@ -57,6 +57,17 @@ TEST_CASE("a nested field or an element has a placeholder, and the variable that
               .starts_with("fields 'a.b_c' and 'a.b.c' have the same"));
 }
 
+TEST_CASE("a name in a path can be quoted") {
+    const std::string body = R"({"x.y":{"z":1,"a.b":[1]},"p.q":1})";
+    for (const std::string path :
+         {R"("p.q")", R"(["p.q"])", R"("x.y".z)", R"("x.y"."a.b"[0])", R"("x.y"["z"])"}) {
+        CHECK(field_text(body, "{." + path + "}") == "1");
+        const std::string variable = field_variable(path);
+        CHECK(field_text(body, "$" + variable).find(variable + "=1 ") != std::string::npos);
+    }
+    CHECK(field_text(R"({"p":{"q":1}})", R"({."p.q"})").ends_with("is missing or null"));
+}
+
 TEST_CASE("a field that cannot be passed is named") {
     CHECK(field_text(R"({"a":null})", "{.a}") == "field 'a' is missing or null");
     CHECK(field_text(R"({"a":"b"})", "{.a.b}") == "field 'a.b' is missing or null");

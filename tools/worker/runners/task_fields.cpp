@@ -31,6 +31,14 @@ const json_member* find_last(const json_object& object, std::string_view name) {
     return found == object.members.rend() || found->source == "null" ? nullptr : &*found;
 }
 
+/// A name can be in quotes, as in jq.
+const json_member* find_named(const json_object& object, std::string_view name) {
+    const json_member* const literal = find_last(object, name);
+    const bool is_quoted = name.size() > 1 && name.starts_with('"') && name.ends_with('"');
+    return literal == nullptr && is_quoted ? find_last(object, name.substr(1, name.size() - 2))
+                                           : literal;
+}
+
 /// `[0].a` and `.0.a` both give `0.a`.
 std::string without_first_separator(std::string_view path) {
     std::string rest(path.substr(1));
@@ -42,17 +50,17 @@ std::string without_first_separator(std::string_view path) {
 /// A name can contain dots and brackets itself, as the columns of a spreadsheet do.
 // NOLINTNEXTLINE(misc-no-recursion): once for each step of a path in the command line
 std::optional<std::string> find_path(const json_object& object, std::string_view path) {
-    if (const json_member* const whole = find_last(object, path))
+    if (const json_member* const whole = find_named(object, path))
         return std::string(text_of(*whole));
     for (std::size_t end = path.find_first_of(".["); end != std::string_view::npos;
          end = path.find_first_of(".[", end + 1)) {
-        const json_member* const outer = find_last(object, path.substr(0, end));
+        const json_member* const outer = find_named(object, path.substr(0, end));
         json_object inner;
         if (outer != nullptr && !split_container(outer->source, inner))
             if (auto found = find_path(inner, without_first_separator(path.substr(end))))
                 return found;
     }
-    return std::nullopt;
+    return path.starts_with('[') ? find_path(object, without_first_separator(path)) : std::nullopt;
 }
 
 std::string describe_missing(const json_object& object, std::string_view name) {
@@ -222,8 +230,9 @@ std::vector<std::string_view> find_required_variables(std::string_view text) {
 }
 
 std::string field_variable(std::string_view path) {
-    std::string name(path);
+    std::string name(path.substr(path.starts_with("[\"") ? 1 : 0));
     std::erase(name, ']');
+    std::erase(name, '"');
     return variable_name(field_prefix, name);
 }
 
