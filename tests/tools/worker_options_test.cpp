@@ -1,6 +1,7 @@
 #include "scoped_environment.hpp"
 
 #include <worker/options/options.hpp>
+#include <worker/options/result_options.hpp>
 #include <worker/options/scheduling_options.hpp>
 
 #include <doctest/doctest.h>
@@ -151,10 +152,11 @@ TEST_SUITE("worker options") {
     }
 
     TEST_CASE("the body in the line of sh -c gets a warning, but not as its argument") {
-        CHECK(parse({"q", "sh", "-c", "echo {}"}).shared.warnings.at(0).find("inject code") !=
+        CHECK(injection_warning(parse({"q", "sh", "-c", "echo {}"})).find("inject code") !=
               std::string::npos);
-        CHECK(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"}).shared.warnings.size() == 1);
-        CHECK(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"}).shared.warnings.empty());
+        CHECK_FALSE(
+            injection_warning(parse({"-I", "%", "q", "env", "bash", "-ec", "echo %"})).empty());
+        CHECK(injection_warning(parse({"q", "sh", "-c", "echo \"$1\" >{id}", "sh", "{}"})).empty());
     }
 
     TEST_CASE("the placeholder of the body") {

@@ -236,6 +236,10 @@ class Fields(ResultCase):
         self.assertIn("which need --fields", err)
         self.assertEqual(self.work("--once", "--fields", self.queue, *command, env=env)[0], b"1 unset\n")
 
+    def test_quiet_does_not_hide_that_a_task_can_inject_code(self):
+        self.publish(b"a")
+        self.assertIn("inject code", self.work("-q", "--once", self.queue, "sh", "-c", "echo {}")[1])
+
     def test_what_makes_no_sense_is_refused(self):
         for arguments, text in ((["--fields", "--shell", "echo {.a b}"], '"$TASK_FIELD_A_B"'),
                                 (["--fields", "env", "bash", "-ec", "echo {.a}"], "could inject code"),

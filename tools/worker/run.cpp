@@ -7,6 +7,7 @@
 #include <process/environment.hpp>
 #include <worker/options/command_check.hpp>
 #include <worker/options/options.hpp>
+#include <worker/options/result_options.hpp>
 #include <worker/report/event_json.hpp>
 #include <worker/worker.hpp>
 
@@ -73,6 +74,8 @@ int run(const invocation& call) {
         throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
     const connect_options to = resolve(options.shared, call.tool);
     console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    if (const std::string warning = injection_warning(options); !warning.empty())
+        out.says.important_warning(warning);
     if (options.runs_commands() && !can_execute_command(options, out.says))
         return to_int(exit_code::configuration);
     worker work(out.io, options, to, out.says,

@@ -48,17 +48,6 @@ void check_fields(const worker_options& options) {
     }
 }
 
-/// It is only a warning, because the bodies may be trusted, or meant as code.
-void warn_of_body_in_shell_line(worker_options& options) {
-    const std::string& placeholder = options.body_placeholder;
-    if (!placeholder.empty() &&
-        shell_line_in(options.command).find(placeholder) != std::string::npos)
-        options.shared.warnings.push_back(
-            fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
-                        R"(write sh -c 'LINE' sh {0} and use "$1")",
-                        placeholder));
-}
-
 /// It is only a warning, because such arguments may be meant literally.
 void warn_of_unread_fields(worker_options& options) {
     const auto names_field = [](const std::string& argument) {
@@ -109,8 +98,17 @@ option_group result_options(worker_options& out) {
           "Fail a task that prints more for --reply or --then"}}};
 }
 
+std::string injection_warning(const worker_options& options) {
+    const std::string& placeholder = options.body_placeholder;
+    if (placeholder.empty() ||
+        shell_line_in(options.command).find(placeholder) == std::string::npos)
+        return {};
+    return fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
+                       R"(write sh -c 'LINE' sh {0} and use "$1")",
+                       placeholder);
+}
+
 void check_result_options(const command_line& line, worker_options& options) {
-    warn_of_body_in_shell_line(options);
     if (!options.reads_fields && options.runner() != runner_kind::stay_open)
         warn_of_unread_fields(options);
     const bool chains = !options.next_queue.empty();

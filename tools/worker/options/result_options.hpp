@@ -8,6 +8,10 @@ namespace taskwire::tools::worker {
 
 option_group result_options(worker_options& out);
 
+/// "" unless the body is part of a shell line. That is no error, because the bodies may be trusted,
+/// or meant as code.
+std::string injection_warning(const worker_options& options);
+
 /// *Errors*: throws usage_error.
 void check_result_options(const command_line& line, worker_options& options);
 
