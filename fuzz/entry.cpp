@@ -1,7 +1,9 @@
 #include <pthread.h>
 
+#include <condition_variable>
 #include <cstdint>
-#include <semaphore>
+#include <mutex>
+#include <utility>
 
 #include <support/allocations.hpp>
 
@@ -10,6 +12,29 @@
 namespace {
 
 using taskwire::test::hold;
+
+/// std::binary_semaphore yields before it sleeps, and on a busy machine each yield costs a time
+/// slice.
+class handoff {
+  public:
+    void release() {
+        {
+            const std::scoped_lock lock(mutex_);
+            is_set_ = true;
+        }
+        changed_.notify_one();
+    }
+
+    void acquire() {
+        std::unique_lock lock(mutex_);
+        changed_.wait(lock, [this] { return std::exchange(is_set_, false); });
+    }
+
+  private:
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    bool is_set_ = false;
+};
 
 /// A thread with a small stack that runs one input after another: starting a thread takes longer
 /// than most inputs.
@@ -50,8 +75,8 @@ class small_stack {
     }
 
     std::string_view bytes_;
-    std::binary_semaphore begin_{0};
-    std::binary_semaphore end_{0};
+    handoff begin_;
+    handoff end_;
 };
 
 } // namespace
