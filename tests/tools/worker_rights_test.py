@@ -54,6 +54,8 @@ class Printed(RightsCase):
         if self.version < (4, 3):  # later ones wait for as long as we want
             self.takes_a_lease()
         self.schedules_a_run()
+        self.allow("^$", r"^amq\.default$", r"\.schedule$")  # enough once the state queue exists
+        self.schedules_a_run()
 
     def test_bindings(self):
         signal.alarm(8 * worker_support.PATIENCE_S)
@@ -90,13 +92,11 @@ class Printed(RightsCase):
     def schedules_a_run(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
         self.addCleanup(self.channel.queue_delete, self.queue + ".schedule")
-        self.obey(self.tool(taskwire, "topology", self.queue, "--schedule", "--print", "ctl"))
-        until(lambda: self.exists(self.queue + ".schedule"), "the import")
-        self.allow("^$", r"^amq\.default$", r"\.schedule$")
         scheduler = subprocess.Popen([taskwire, "schedule", "--url", self.broker, "@every 1s", self.queue],
                                      stderr=subprocess.PIPE)
         self.addCleanup(self.end, scheduler)
         self.hear(scheduler, "published")
+        scheduler.kill()
 
     def inspects_and_steers(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
