@@ -97,6 +97,7 @@ class Printed(RightsCase):
         self.addCleanup(self.end, scheduler)
         self.hear(scheduler, "published")
         scheduler.kill()
+        scheduler.communicate()
 
     def inspects_and_steers(self):
         taskwire = os.path.join(os.path.dirname(worker_support.WORKER), "taskwire")
