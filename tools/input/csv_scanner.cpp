@@ -74,7 +74,7 @@ std::size_t csv_scanner::discard() {
 }
 
 void csv_scanner::take(char next) {
-    const bool is_escaped = std::exchange(follows_backslash_, next == '\\') && dialect_.has_escapes;
+    const bool is_escaped = dialect_.has_escapes && std::exchange(follows_backslash_, next == '\\');
     if (place_ == place::quoted && next == '"' && is_escaped) {
         if (!row_.cells.back().empty()) // discard() may have taken the backslash
             row_.cells.back().back() = next;
