@@ -15,9 +15,11 @@ set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decode
     input/records.cpp)
 list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(crontab_parser cli/option_value.cpp encoding/text.cpp schedule/crontab.cpp schedule/history.cpp
-    schedule/recurrence.cpp schedule/zone.cpp task_format/message_id.cpp task_format/queue_plan.cpp
+    schedule/recurrence.cpp schedule/zone.cpp
     units/duration.cpp units/number.cpp units/time_zone.cpp)
 list(TRANSFORM crontab_parser PREPEND ${PROJECT_SOURCE_DIR}/tools/)
+set(task_format ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format)
+list(APPEND crontab_parser ${task_format}/message_id.cpp ${task_format}/queue_plan.cpp)
 
 foreach(name IN ITEMS table method frame_stream connection session uri http answer records crontab)
     set(sources ${name}.cpp)

@@ -43,6 +43,14 @@ add_library(taskwire_client STATIC
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
     taskwire/detail/tls_stream.cpp
+    taskwire/detail/task_format/broker_version.cpp
+    taskwire/detail/task_format/delay.cpp
+    taskwire/detail/task_format/message_builder.cpp
+    taskwire/detail/task_format/message_id.cpp
+    taskwire/detail/task_format/postponement.cpp
+    taskwire/detail/task_format/property_builder.cpp
+    taskwire/detail/task_format/queue_plan.cpp
+    taskwire/detail/task_format/reply.cpp
 )
 add_library(taskwire::client ALIAS taskwire_client)
 set_target_properties(taskwire_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON)

@@ -1,4 +1,4 @@
-# The program `taskwire`. It uses only the public headers of taskwire::client.
+# The program `taskwire`. Of taskwire::client it uses only the public headers and the task format.
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_path(TASKWIRE_CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED
@@ -45,9 +45,8 @@ taskwire_add_room(encoding
     SOURCES base64.cpp json_text.cpp table_json.cpp text.cpp text_decoder.cpp
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 taskwire_add_room(task_format
-    SOURCES delay.cpp message_builder.cpp message_copy.cpp message_id.cpp postponement.cpp
-        property_builder.cpp queue_plan.cpp reply.cpp roll_call.cpp task_copy.cpp task_line.cpp
-        task_parser.cpp trace_context.cpp
+    SOURCES message_copy.cpp roll_call.cpp task_copy.cpp task_line.cpp task_parser.cpp
+        trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
     SOURCES ack_queue.cpp child_supervisor.cpp consumer_set.cpp deliveries.cpp dispatch.cpp

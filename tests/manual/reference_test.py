@@ -9,6 +9,7 @@ import sys
 import unittest
 
 TOOLS = pathlib.Path(sys.argv.pop(1)) / "tools"
+TASK_FORMAT = "../lib/taskwire/detail/task_format"
 
 
 def in_sources(files, *patterns):
@@ -44,10 +45,11 @@ class Reference(unittest.TestCase):
         names = in_sources("**/*.[ch]pp", r'"(task-[a-z-]+)"', r'\w_header\s*=\s*"([^"]+)"',
                            r'headers_?(?:\(\))?\.append\(\s*"([^"]+)"',
                            r'\bappend_\w+\(\s*[\w.]*headers_?(?:\(\))?,\s*"([^"]+)"')
+        names |= in_sources(f"{TASK_FORMAT}/headers.hpp", r'\w_header\s*=\s*"([^"]+)"')
         self.assert_documented(names, 23, "task-format.md", "Headers")
 
     def test_each_queue_argument(self):
-        self.assert_documented(in_sources("task_format/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7,
+        self.assert_documented(in_sources(f"{TASK_FORMAT}/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7,
                                "task-format.md", "Queues")
 
 

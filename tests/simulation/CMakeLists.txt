@@ -34,12 +34,12 @@ if(TARGET taskwire_tools_scheduler)
 
     # Thousands of seeds take less time on optimised code, even with the time to compile it.
     get_target_property(scheduler taskwire_tools_scheduler SOURCES)
-    list(APPEND scheduler task_format/delay.cpp)
     list(TRANSFORM scheduler PREPEND ${PROJECT_SOURCE_DIR}/tools/)
+    list(APPEND scheduler ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format/delay.cpp)
     add_executable(simulate_tasks_optimised EXCLUDE_FROM_ALL ${sources} ${scheduler})
     target_compile_options(simulate_tasks_optimised PRIVATE -O1 -UNDEBUG)
     target_include_directories(simulate_tasks_optimised PRIVATE ${PROJECT_SOURCE_DIR}/tests
-        ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/tools)
+        ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/tools)
     target_link_libraries(simulate_tasks_optimised PRIVATE taskwire_build)
     set_target_properties(simulate_tasks_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
     taskwire_add_test(simulation-tasks-fixed extra COMMAND simulate_tasks_optimised --seeds 1 10000)

@@ -33,10 +33,6 @@ void forget_attempts(table& headers) {
     }
 }
 
-std::optional<std::string_view> message_id_of(const spec::basic::properties& properties) {
-    return properties.message_id == "" ? std::nullopt : properties.message_id;
-}
-
 message_copy::message_copy(const spec::basic::properties& original, std::string_view id,
                            std::string_view login)
     : scalars_(original) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <task_format/format.hpp>
+
 #include <taskwire/spec.gen.hpp>
 #include <taskwire/table.hpp>
 
@@ -9,9 +11,6 @@
 #include <string_view>
 
 namespace taskwire::tools {
-
-/// The id that the sender gave a message. An empty id counts as none.
-std::optional<std::string_view> message_id_of(const spec::basic::properties& properties);
 
 /// A copy of a message's properties, to publish to another queue or to the tail of the same one.
 /// The copy is persistent and has an id. It omits whatever would take effect again or no longer be

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// The earliest start of a task: a delay after it is published, or a point in time.
 struct task_start {
@@ -32,4 +32,4 @@ postponement postpone(const task_start& start, std::chrono::system_clock::time_p
 std::vector<std::chrono::milliseconds>
 needed_delay_queues(const task_start& start, std::chrono::system_clock::time_point now);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,8 +1,10 @@
 #pragma once
 
+#include <taskwire/table.hpp>
+
 #include <compare>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// A version of RabbitMQ; zeros are another product, or a broker that does not report its version.
 /// They count as the oldest.
@@ -14,4 +16,7 @@ struct broker_version {
     friend constexpr auto operator<=>(const broker_version&, const broker_version&) = default;
 };
 
-} // namespace taskwire::tools
+/// Reads `version` of the server's properties, `4.0.5` or `4.3.0-rc.1`.
+broker_version version_of(table_view server_properties);
+
+} // namespace taskwire::detail::task_format

@@ -1,8 +1,12 @@
-#include <task_format/message_id.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
 
 #include <openssl/evp.h>
 
+#if defined(__linux__)
 #include <sys/random.h>
+#else
+#include <openssl/rand.h>
+#endif
 
 #include <algorithm>
 #include <cerrno>
@@ -12,7 +16,7 @@
 #include <stdexcept>
 #include <system_error>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
 
@@ -24,7 +28,27 @@ void append_hex(std::string& out, std::span<const std::uint8_t> bytes) {
     }
 }
 
+/// OpenSSL's generator is slow to start, which a short-lived program would notice.
+void fill_with_random(std::span<std::uint8_t> bytes) {
+#if defined(__linux__)
+    // A signal may cut short a request for more than 256 bytes.
+    for (std::size_t filled = 0; filled < bytes.size();) {
+        const ssize_t got = ::getrandom(bytes.data() + filled, bytes.size() - filled, 0);
+        if (got < 0 && errno != EINTR)
+            throw std::system_error(errno, std::generic_category(), "getrandom");
+        filled += got > 0 ? static_cast<std::size_t>(got) : 0;
+    }
+#else
+    if (RAND_bytes(bytes.data(), static_cast<int>(bytes.size())) != 1)
+        throw std::system_error(make_error_code(std::errc::io_error), "RAND_bytes");
+#endif
+}
+
 } // namespace
+
+std::optional<std::string_view> message_id_of(const spec::basic::properties& properties) {
+    return properties.message_id == "" ? std::nullopt : properties.message_id;
+}
 
 std::string make_uuid_v7(std::uint64_t unix_ms, const std::array<std::uint8_t, 10>& random) {
     std::array<std::uint8_t, 16> bytes{};
@@ -58,13 +82,7 @@ std::optional<std::uint64_t> time_of_uuid_v7(std::string_view text) {
 std::string uuid_source::next() {
     std::array<std::uint8_t, 10> random{};
     if (pool_.size() - used_ < random.size()) {
-        // A signal may cut short a request for more than 256 bytes.
-        for (std::size_t filled = 0; filled < pool_.size();) {
-            const ssize_t got = ::getrandom(pool_.data() + filled, pool_.size() - filled, 0);
-            if (got < 0 && errno != EINTR)
-                throw std::system_error(errno, std::generic_category(), "getrandom");
-            filled += got > 0 ? static_cast<std::size_t>(got) : 0;
-        }
+        fill_with_random(pool_);
         used_ = 0;
     }
     std::copy_n(pool_.begin() + static_cast<std::ptrdiff_t>(used_), random.size(), random.begin());
@@ -90,4 +108,4 @@ std::string sha256_hex(std::string_view body) {
     return text;
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -2,7 +2,7 @@
 
 #include <stdexcept>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// A queue's name is too long for AMQP. The tools report it as a usage error.
 class queue_name_error : public std::runtime_error {
@@ -10,4 +10,4 @@ class queue_name_error : public std::runtime_error {
     using std::runtime_error::runtime_error;
 };
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,12 +1,10 @@
-#include <task_format/property_builder.hpp>
+#include <taskwire/detail/task_format/property_builder.hpp>
 
-#include <task_format/headers.hpp>
-
-#include <fmt/format.h>
+#include <taskwire/detail/task_format/headers.hpp>
 
 #include <algorithm>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
 
@@ -100,9 +98,8 @@ std::string property_builder::describe_largest_header() const {
         [](const auto& one, const auto& other) { return one.second.size() < other.second.size(); });
     if (largest == common_.headers.end())
         return {};
-    return fmt::format("its header '{}' has {} bytes; all headers of a task must fit into one "
-                       "frame, which is usually 131072 bytes",
-                       largest->first, largest->second.size());
+    return "its header '" + largest->first + "' has " + std::to_string(largest->second.size()) +
+           " bytes; all headers of a task must fit into one frame, which is usually 131072 bytes";
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <taskwire/spec.gen.hpp>
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -7,7 +9,10 @@
 #include <string>
 #include <string_view>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
+
+/// The id that the sender gave a message. An empty id counts as none.
+std::optional<std::string_view> message_id_of(const spec::basic::properties& properties);
 
 /// A version 7 UUID: sortable by time, then random.
 /// *Units*: `unix_ms` counts milliseconds since 1970; its lower 48 bits are used.
@@ -38,4 +43,4 @@ std::string chained_id(std::string_view parent, std::uint64_t position);
 /// every run. Errors: throws std::runtime_error if OpenSSL refuses.
 std::string sha256_hex(std::string_view body);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,12 +1,10 @@
-#include <task_format/queue_plan.hpp>
-
-#include <fmt/format.h>
+#include <taskwire/detail/task_format/queue_plan.hpp>
 
 #include <algorithm>
 #include <cstddef>
 #include <utility>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
 
@@ -47,8 +45,9 @@ table arguments_for_waiting(const std::string& queue, std::chrono::milliseconds 
 planned_queue::planned_queue(std::string name, table arguments, std::optional<table> former)
     : name_(std::move(name)), arguments_(std::move(arguments)), former_(std::move(former)) {
     if (name_.size() > name_size_max)
-        throw queue_name_error(fmt::format("the name of queue '{}' has {} bytes; AMQP allows {}",
-                                           name_, name_.size(), name_size_max));
+        throw queue_name_error("the name of queue '" + name_ + "' has " +
+                               std::to_string(name_.size()) + " bytes; AMQP allows " +
+                               std::to_string(name_size_max));
 }
 
 std::string failed_queue_of(const std::string& queue) {
@@ -61,8 +60,8 @@ bool needs_high_priority_retry_queues(const broker_version& on) {
 
 std::string retry_queue_name(const std::string& queue, std::chrono::milliseconds time,
                              retry_priority priority) {
-    return fmt::format("{}.retry.{}{}", queue, priority == retry_priority::high ? "high." : "",
-                       time.count());
+    return queue + (priority == retry_priority::high ? ".retry.high." : ".retry.") +
+           std::to_string(time.count());
 }
 
 planned_queue plan_work_queue(const std::string& queue, queue_type type,
@@ -148,4 +147,4 @@ bool is_reply_queue(std::string_view name) {
     return name.size() > uuid_size && name.substr(0, name.size() - uuid_size).ends_with(".reply.");
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <task_format/broker_version.hpp>
-#include <task_format/queue_name_error.hpp>
-#include <task_format/queue_type.hpp>
+#include <taskwire/detail/task_format/broker_version.hpp>
+#include <taskwire/detail/task_format/queue_name_error.hpp>
+#include <taskwire/queue_type.hpp>
 
 #include <taskwire/table.hpp>
 
@@ -17,7 +17,7 @@
 /// `QUEUE.failed` for tasks that have failed for good, and the retry queues `QUEUE.retry.<ms>`, in
 /// which tasks wait before they return to QUEUE. The arguments suit RabbitMQ 3.10 and later;
 /// functions whose result depends on the version take it as a parameter.
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// The declaration of a durable queue.
 /// *Errors*: the constructor throws queue_name_error if the name is too long for AMQP.
@@ -98,4 +98,4 @@ planned_queue plan_schedule_queue(const std::string& queue, const broker_version
 planned_queue plan_reply_queue(const std::string& queue, const std::string& id);
 bool is_reply_queue(std::string_view name);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -7,8 +7,8 @@
 #include <string_view>
 
 /// The reply to a task: its body is the command's stdout, and its headers say how the task ended.
-/// docs/task-format.md describes it.
-namespace taskwire::tools {
+/// tools/docs/task-format.md describes it.
+namespace taskwire::detail::task_format {
 
 /// A reply from another kind of server may have none of these.
 struct reply_status {
@@ -23,4 +23,4 @@ table make_reply_headers(const reply_status& status);
 /// *Lifetimes*: the result refers to `headers`.
 reply_status parse_reply_headers(table_view headers);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

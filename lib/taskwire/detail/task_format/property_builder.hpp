@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/postponement.hpp>
+#include <taskwire/detail/task_format/postponement.hpp>
 
 #include <taskwire/spec.gen.hpp>
 
@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// The properties that all tasks of one sender have in common.
 struct task_properties {
@@ -58,4 +58,4 @@ class property_builder {
     spec::basic::properties overlaid_;
 };
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -2,9 +2,9 @@
 
 #include <string_view>
 
-/// The names of the headers of a stored task; docs/task-format.md describes their values. Workers
-/// of different releases share queues, so these names never change.
-namespace taskwire::tools {
+/// The names of the headers of a stored task; tools/docs/task-format.md describes their values.
+/// Workers of different releases share queues, so these names never change.
+namespace taskwire::detail::task_format {
 
 /// The prefix of the headers that hold a task's state.
 inline constexpr std::string_view task_header_prefix = "task-";
@@ -79,4 +79,4 @@ inline constexpr std::string_view acquired_count = "x-acquired-count";
 
 } // namespace broker_headers
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

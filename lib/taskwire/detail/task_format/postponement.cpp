@@ -1,8 +1,8 @@
-#include <task_format/postponement.hpp>
+#include <taskwire/detail/task_format/postponement.hpp>
 
-#include <task_format/delay.hpp>
+#include <taskwire/detail/task_format/delay.hpp>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 namespace {
 
@@ -43,4 +43,4 @@ std::vector<std::chrono::milliseconds> needed_delay_queues(const task_start& sta
     return result;
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,10 +1,8 @@
-#include <task_format/message_builder.hpp>
-
-#include <task_format/message_copy.hpp>
+#include <taskwire/detail/task_format/message_builder.hpp>
 
 #include <utility>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 message_builder::message_builder(task_defaults defaults, priority_chooser choose)
     : defaults_(std::move(defaults)),
@@ -65,4 +63,4 @@ task_message message_builder::build(const new_task& task,
     return message;
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,10 +1,10 @@
-#include <task_format/reply.hpp>
+#include <taskwire/detail/task_format/reply.hpp>
 
-#include <task_format/headers.hpp>
+#include <taskwire/detail/task_format/headers.hpp>
 
 #include <taskwire/run_options.hpp>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 table make_reply_headers(const reply_status& status) {
     table headers;
@@ -36,4 +36,4 @@ reply_status parse_reply_headers(table_view headers) {
     return result;
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -7,7 +7,7 @@
 /// Delayed tasks. Such a task passes through the retry queues of its work queue, one after another.
 /// Each time it comes back, a worker computes the remaining delay and chooses the next retry queue.
 /// A fixed set of queues can therefore serve any delay.
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// The times of the retry queues that delayed tasks use, shortest first. They are fixed, because a
 /// producer does not know the workers' --retry.
@@ -73,4 +73,4 @@ inline constexpr std::chrono::minutes clock_tolerance{5};
 delay_left remaining_delay(std::chrono::milliseconds by_clock, std::optional<delay_note> note,
                            const std::optional<retry_queue_exit>& from);
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <task_format/message_id.hpp>
-#include <task_format/postponement.hpp>
-#include <task_format/property_builder.hpp>
-#include <task_format/queue_plan.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/detail/task_format/postponement.hpp>
+#include <taskwire/detail/task_format/property_builder.hpp>
+#include <taskwire/detail/task_format/queue_plan.hpp>
 
 #include <taskwire/spec.gen.hpp>
 
@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 /// How a task without an id of its own gets one.
 enum class id_choice { uuid, sha256, line };
@@ -90,4 +90,4 @@ class message_builder {
     std::string retry_queue_; // of the last delayed message
 };
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

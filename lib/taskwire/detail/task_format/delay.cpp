@@ -1,8 +1,8 @@
-#include <task_format/delay.hpp>
+#include <taskwire/detail/task_format/delay.hpp>
 
 #include <algorithm>
 
-namespace taskwire::tools {
+namespace taskwire::detail::task_format {
 
 const std::vector<std::chrono::milliseconds>& delay_queue_times() {
     using namespace std::chrono_literals;
@@ -55,4 +55,4 @@ delay_left remaining_delay(std::chrono::milliseconds by_clock, std::optional<del
     return {time, has_asked ? time : std::max(by_clock, shortest), note};
 }
 
-} // namespace taskwire::tools
+} // namespace taskwire::detail::task_format

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <taskwire/detail/task_format/broker_version.hpp>
+#include <taskwire/detail/task_format/delay.hpp>
+#include <taskwire/detail/task_format/headers.hpp>
+#include <taskwire/detail/task_format/message_builder.hpp>
+#include <taskwire/detail/task_format/message_id.hpp>
+#include <taskwire/detail/task_format/queue_plan.hpp>
+#include <taskwire/detail/task_format/reply.hpp>
+
+/// The part of the task format that the tools share with the library's `work_queue`: names, queue
+/// arguments, delays, new tasks and replies.
+namespace taskwire::tools {
+
+using namespace taskwire::detail::task_format;
+using taskwire::queue_type;
+
+} // namespace taskwire::tools
