@@ -1,4 +1,4 @@
-#include <task_format/message_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include <task_format/property_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <doctest/doctest.h>
 

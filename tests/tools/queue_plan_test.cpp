@@ -1,4 +1,4 @@
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <doctest/doctest.h>
 

@@ -7,7 +7,7 @@
 #include <browse/queue_pass.hpp>
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <fmt/format.h>

@@ -5,7 +5,7 @@
 #include <browse/unknown_outcome.hpp>
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 #include <units/number.hpp>
 

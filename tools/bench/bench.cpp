@@ -1,6 +1,6 @@
 #include <bench/bench.hpp>
 
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>

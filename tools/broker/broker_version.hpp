@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/broker_version.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/table.hpp>
 

@@ -1,6 +1,6 @@
 #include <broker/file_name.hpp>
 
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

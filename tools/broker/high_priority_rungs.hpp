@@ -2,7 +2,7 @@
 
 #include <broker/carrier.hpp>
 #include <console/reporter.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/client.hpp>
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <broker/side_channel.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <task_format/queue_traits.hpp>
 
 #include <functional>

@@ -5,8 +5,8 @@
 #include <broker/errors.hpp>
 #include <broker/side_channel.hpp>
 #include <cli/shared_options.hpp>
+#include <task_format/format.hpp>
 #include <task_format/queue_counts.hpp>
-#include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/connection.hpp>

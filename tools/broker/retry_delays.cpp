@@ -1,6 +1,6 @@
 #include <broker/retry_delays.hpp>
 
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>

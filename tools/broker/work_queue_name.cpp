@@ -2,7 +2,7 @@
 
 #include <cli/option_value.hpp>
 #include <cli/usage_error.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

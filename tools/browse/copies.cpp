@@ -1,6 +1,6 @@
 #include <browse/copies.hpp>
 
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <taskwire/wire.hpp>

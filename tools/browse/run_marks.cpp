@@ -1,6 +1,6 @@
 #include <browse/run_marks.hpp>
 
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <cstddef>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/table.hpp>
 

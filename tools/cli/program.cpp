@@ -6,7 +6,7 @@
 #include <cli/usage_error.hpp>
 #include <console/reporter.hpp>
 #include <io/descriptor.hpp>
-#include <task_format/queue_name_error.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

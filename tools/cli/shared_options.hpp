@@ -2,7 +2,7 @@
 
 #include <cli/command_line.hpp>
 #include <console/terminal.hpp>
-#include <task_format/queue_type.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/client_options.hpp>
 

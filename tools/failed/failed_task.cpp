@@ -1,9 +1,8 @@
 #include <failed/failed_task.hpp>
 
 #include <encoding/table_json.hpp>
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 #include <task_format/message_copy.hpp>
-#include <task_format/message_id.hpp>
 #include <task_format/task_line.hpp>
 #include <task_format/task_parser.hpp>
 

@@ -6,8 +6,7 @@
 #include <failed/listing.hpp>
 #include <io/confirmation.hpp>
 #include <io/escalate.hpp>
-#include <task_format/delay.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 #include <units/number.hpp>
 

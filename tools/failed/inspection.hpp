@@ -5,7 +5,7 @@
 #include <console/reporter.hpp>
 #include <failed/options.hpp>
 #include <failed/result.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/client.hpp>
 

@@ -6,7 +6,7 @@
 #include <encoding/text.hpp>
 #include <input/original_values.hpp>
 #include <input/task_times.hpp>
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 #include <task_format/message_copy.hpp>
 #include <task_format/task_line.hpp>
 #include <units/duration.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <input/json_object.hpp>
-#include <task_format/message_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/spec.gen.hpp>
 

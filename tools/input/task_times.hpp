@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/message_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <chrono>
 #include <string>

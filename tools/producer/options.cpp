@@ -5,8 +5,7 @@
 #include <input/task_times.hpp>
 #include <producer/help_text.hpp>
 #include <producer/input_options.hpp>
-#include <task_format/delay.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <task_format/trace_context.hpp>
 #include <units/duration.hpp>
 #include <units/size.hpp>

@@ -3,7 +3,7 @@
 #include <cli/shared_options.hpp>
 
 #include <input/input_reader.hpp>
-#include <task_format/message_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <chrono>
 #include <cstdint>

@@ -15,7 +15,7 @@
 #include <producer/result_collector.hpp>
 #include <producer/run_report.hpp>
 #include <producer/task_ledger.hpp>
-#include <task_format/message_builder.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/publisher.hpp>

@@ -1,7 +1,7 @@
 #include <producer/producer.hpp>
 
 #include <broker/errors.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <utility>

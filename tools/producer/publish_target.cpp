@@ -4,8 +4,7 @@
 #include <broker/policy.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
-#include <task_format/postponement.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 #include <broker/carrier.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>

@@ -2,8 +2,8 @@
 
 #include <broker/connection_watch.hpp>
 #include <producer/options.hpp>
+#include <task_format/format.hpp>
 #include <task_format/queue_counts.hpp>
-#include <task_format/queue_plan.hpp>
 
 #include <taskwire/client.hpp>
 

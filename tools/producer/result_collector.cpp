@@ -3,7 +3,7 @@
 #include <console/progress.hpp>
 #include <io/escalate.hpp>
 #include <producer/results.hpp>
-#include <task_format/reply.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>

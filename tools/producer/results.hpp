@@ -4,7 +4,7 @@
 #include <console/summary.hpp>
 #include <producer/options.hpp>
 #include <producer/tracked_task.hpp>
-#include <task_format/reply.hpp>
+#include <task_format/format.hpp>
 
 #include <optional>
 #include <string>

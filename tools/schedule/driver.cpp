@@ -3,7 +3,7 @@
 #include <broker/policy.hpp>
 #include <cli/usage_error.hpp>
 #include <io/escalate.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <taskwire/printable.hpp>

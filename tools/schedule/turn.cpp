@@ -3,9 +3,7 @@
 #include <broker/broker_version.hpp>
 #include <broker/schedule_queue.hpp>
 #include <broker/work_queue_name.hpp>
-#include <task_format/headers.hpp>
-#include <task_format/message_id.hpp>
-#include <task_format/property_builder.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <asio/detached.hpp>

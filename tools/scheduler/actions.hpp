@@ -3,7 +3,7 @@
 #include <scheduler/run_result.hpp>
 #include <scheduler/task_event.hpp>
 #include <scheduler/types.hpp>
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 
 #include <chrono>
 #include <cstddef>

@@ -3,7 +3,7 @@
 #include <scheduler/crash_evidence.hpp>
 #include <scheduler/finished_tasks.hpp>
 #include <scheduler/types.hpp>
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 
 #include <string>
 

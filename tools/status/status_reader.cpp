@@ -1,7 +1,7 @@
 #include <status/status_reader.hpp>
 
 #include <broker/pause_marker.hpp>
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 #include <task_format/usual_retry_times.hpp>
 
 #include <fmt/format.h>

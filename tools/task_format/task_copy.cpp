@@ -1,6 +1,6 @@
 #include <task_format/task_copy.hpp>
 
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/chrono.h>
 

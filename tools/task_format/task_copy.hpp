@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 #include <task_format/message_copy.hpp>
 
 #include <chrono>

@@ -1,7 +1,6 @@
 #include <task_format/task_parser.hpp>
 
-#include <task_format/headers.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

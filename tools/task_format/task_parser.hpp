@@ -1,7 +1,7 @@
 #pragma once
 
 #include <task_format/crash_marks.hpp>
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_copy.hpp>
 
 #include <taskwire/message.hpp>

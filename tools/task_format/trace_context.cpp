@@ -1,6 +1,6 @@
 #include <task_format/trace_context.hpp>
 
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/trace_context.hpp>
 

@@ -3,8 +3,7 @@
 #include <broker/schedule_queue.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <io/escalate.hpp>
-#include <task_format/delay.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <topology/definitions.hpp>
 #include <topology/unused_rungs.hpp>
 #include <units/duration.hpp>

@@ -3,7 +3,7 @@
 #include <broker/advice.hpp>
 #include <broker/queues.hpp>
 #include <console/reporter.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <topology/options.hpp>
 
 #include <taskwire/client.hpp>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <cli/shared_options.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <topology/options.hpp>
 
 #include <string>

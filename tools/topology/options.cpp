@@ -1,7 +1,7 @@
 #include <topology/options.hpp>
 
 #include <cli/takes.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <topology/help_text.hpp>
 #include <units/duration.hpp>
 

@@ -1,6 +1,6 @@
 #include <topology/unused_rungs.hpp>
 
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 #include <task_format/usual_retry_times.hpp>
 
 #include <algorithm>

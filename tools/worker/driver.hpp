@@ -4,7 +4,7 @@
 #include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
 #include <scheduler/scheduler.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 #include <worker/intake/ack_sender.hpp>
 #include <worker/intake/fetcher.hpp>
 #include <worker/intake/queue_consumer.hpp>

@@ -1,9 +1,7 @@
 #include <worker/task.hpp>
 
 #include <encoding/table_json.hpp>
-#include <task_format/delay.hpp>
-#include <task_format/headers.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <functional>
 #include <string_view>

@@ -2,8 +2,7 @@
 
 #include <broker/advice.hpp>
 #include <broker/policy.hpp>
-#include <task_format/delay.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <task_format/queue_traits.hpp>
 #include <worker/options/options.hpp>
 #include <worker/publish/copy_publisher.hpp>

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include <scheduler/options.hpp>
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 #include <task_format/queue_counts.hpp>
 
 #include <simulation/tasks/book.hpp>

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <task_format/delay.hpp>
+#include <task_format/format.hpp>
 
 #include <simulation/tasks/plans.hpp>
 #include <simulation/tasks/worker_choices.hpp>

@@ -2,7 +2,7 @@
 
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 
 #include <broker/queues.hpp>
 #include <io/host_name.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <fmt/format.h>

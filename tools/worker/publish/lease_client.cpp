@@ -1,7 +1,7 @@
 #include <worker/publish/lease_client.hpp>
 
 #include <broker/queues.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <worker/task.hpp>
 
 #include <fmt/format.h>

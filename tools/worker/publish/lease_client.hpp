@@ -3,7 +3,7 @@
 #include <broker/carrier.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/leases.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_copy.hpp>
 
 #include <taskwire/message.hpp>

@@ -3,8 +3,7 @@
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <input/json_task.hpp>
-#include <task_format/headers.hpp>
-#include <task_format/reply.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 #include <task_format/trace_context.hpp>
 

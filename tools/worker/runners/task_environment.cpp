@@ -1,7 +1,7 @@
 #include <worker/runners/task_environment.hpp>
 
 #include <broker/file_name.hpp>
-#include <task_format/headers.hpp>
+#include <task_format/format.hpp>
 
 #include <taskwire/trace_context.hpp>
 

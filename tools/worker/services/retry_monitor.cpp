@@ -1,7 +1,7 @@
 #include <worker/services/retry_monitor.hpp>
 
 #include <broker/advice.hpp>
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 #include <units/duration.hpp>
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 #include <worker/services/roll_call_responder.hpp>
 
 #include <encoding/json_text.hpp>
-#include <task_format/queue_name_error.hpp>
+#include <task_format/format.hpp>
 #include <task_format/roll_call.hpp>
 
 #include <asio/detached.hpp>
