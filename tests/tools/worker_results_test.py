@@ -78,7 +78,8 @@ class Wait(ResultCase):
 
     def test_the_first_reply_wins_and_equal_bodies_stay_separate(self):
         producer, replies = self.start_producer("--id", "sha256", "same", "same")
-        self.channel.queue_declare(replies, durable=True, arguments={"x-queue-type": "classic", "x-expires": 86400000})
+        self.channel.queue_declare(replies, durable=True, arguments={
+            "x-queue-type": "classic", "x-expires": 86400000, "x-overflow": "reject-publish"})
         self.until_count(2)
         first, second = (self.take()[1].correlation_id for _ in range(2))
         for key, body in (("stranger", b"!"), (first, b"a\0"), (first, b"again"), (second, b"\xff")):

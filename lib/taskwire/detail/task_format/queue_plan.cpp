@@ -139,6 +139,7 @@ planned_queue plan_reply_queue(const std::string& queue, const std::string& id) 
     table arguments;
     arguments.append("x-queue-type", "classic");
     arguments.append("x-expires", std::int64_t{unused_time_max.count()});
+    append_refusal(arguments);
     return {(fits ? queue : "taskwire") + suffix, std::move(arguments)};
 }
 

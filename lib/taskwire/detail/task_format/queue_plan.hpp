@@ -94,7 +94,7 @@ planned_queue plan_schedule_queue(const std::string& queue, const broker_version
 
 /// `QUEUE.reply.<id>`, for one run of a producer; `queue` is "" if it publishes to an exchange. The
 /// broker deletes it after a day without a consumer. It is a classic queue, because each new name
-/// of a quorum queue takes memory until the broker restarts.
+/// of a quorum queue takes memory until the broker restarts. When full, it rejects replies.
 planned_queue plan_reply_queue(const std::string& queue, const std::string& id);
 bool is_reply_queue(std::string_view name);
 
