@@ -2,7 +2,7 @@
 find_package(Threads REQUIRED)
 find_package(OpenSSL REQUIRED)
 
-add_library(taskwire_client STATIC
+set(client_sources
     taskwire/asio.cpp
     taskwire/blocking.cpp
     taskwire/channel.cpp
@@ -43,6 +43,8 @@ add_library(taskwire_client STATIC
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
     taskwire/detail/tls_stream.cpp
+)
+set(task_format_sources
     taskwire/detail/task_format/broker_version.cpp
     taskwire/detail/task_format/delay.cpp
     taskwire/detail/task_format/message_builder.cpp
@@ -52,6 +54,19 @@ add_library(taskwire_client STATIC
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
 )
+set(work_queue_sources
+    taskwire/task.cpp
+    taskwire/work_queue.cpp
+    taskwire/detail/task_request.cpp
+    taskwire/detail/work_queue_core.cpp
+    taskwire/detail/work_queue_topology.cpp
+)
+add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${work_queue_sources})
+# A unity build keeps these parts in separate objects, so a program links only those that it uses.
+set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
+foreach(part IN ITEMS client task_format work_queue)
+    set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
+endforeach()
 add_library(taskwire::client ALIAS taskwire_client)
 set_target_properties(taskwire_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON)
 target_compile_features(taskwire_client PUBLIC cxx_std_20)

@@ -3,58 +3,10 @@
 #include <functional>
 
 #include <taskwire/channel.hpp>
-#include <taskwire/detail/blocking_call.hpp>
+#include <taskwire/detail/blocking_member.hpp>
 #include <taskwire/detail/client_core.hpp>
 #include <taskwire/detail/rpc_core.hpp>
 #include <taskwire/detail/signal_watch.hpp>
-#include <taskwire/detail/window_halves.hpp>
-
-namespace taskwire::detail {
-
-/// Creates the state of a handle. It is never destroyed where its destructor could not use the
-/// loop: in a forked child, or when `std::exit` was called from inside the loop.
-template <class State, class... Arguments>
-std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
-    return {new State{std::forward<Arguments>(arguments)...}, [](const State* state) {
-                const cancellation_deferred uninterrupted;
-                if (state->context->process == process_id() && !state->context->loop.is_entered())
-                    delete state;
-            }};
-}
-
-/// A publisher, consumer or RPC client of a blocking client. It closes in the background at its
-/// end.
-template <class Core>
-struct blocking_member : blocking_state {
-    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> of)
-        : blocking_state(*owner), client(std::move(owner)), held(std::move(of)) {}
-    ~blocking_member() {
-        const shared_loop::visit locked{context->loop};
-        held = {};
-    }
-    Core& core() const { return *held.core(); }
-
-    /// Counts a message or settlement, and tells whether to write at once. Several threads keep the
-    /// broker busy as it is.
-    bool completes_half(std::size_t window) {
-        return !context->loop.is_shared() && halves.add(window);
-    }
-
-    std::shared_ptr<const blocking_state> client; ///< keeps it open
-    handle<Core> held;
-    window_halves halves;
-};
-
-/// Calls an operation of a handle's core that has no result.
-template <class State, class Operation, class... Arguments>
-void await_operation(const std::shared_ptr<State>& state, std::string_view awaited,
-                     blocking::timeout within, Operation operation, Arguments... arguments) {
-    blocking_call call{state, within};
-    auto& core = state->core();
-    call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
-}
-
-} // namespace taskwire::detail
 
 namespace taskwire::blocking {
 
@@ -281,9 +233,9 @@ void rpc_client::close(timeout within) const {
 
 // --- client
 
-struct client::state : detail::blocking_state {
+struct client::state : detail::blocking_owner {
     explicit state(const timing& times)
-        : blocking_state{std::make_shared<detail::blocking_context>(times)} {}
+        : blocking_owner{{std::make_shared<detail::blocking_context>(times)}} {}
     ~state() {
         const auto deadline = detail::deadline_after(context->call_timeout);
         close_until(deadline);
@@ -357,7 +309,6 @@ struct client::state : detail::blocking_state {
         return make_blocking_state<Member>(std::move(self), std::move(opened));
     }
 
-    detail::handle<client_core> held;
     bool is_open = false;
     std::atomic<bool> is_exiting = false;
     detail::exit_listener at_exit = [this](time_point deadline) { on_exit(deadline); };
@@ -387,6 +338,10 @@ client::client(const client_options& options, const timing& times)
         throw error{fault};
     state_->is_open = true;
     detail::notify_at_exit(std::shared_ptr<detail::exit_listener>{state_, &state_->at_exit});
+}
+
+std::shared_ptr<const detail::blocking_owner> client::shared_state() const {
+    return state_;
 }
 
 std::string client::reply_to(proto::encoded_method method, timeout within) const {

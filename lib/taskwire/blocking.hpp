@@ -20,6 +20,10 @@
 #include <taskwire/rpc_options.hpp>
 #include <taskwire/settle_result.hpp>
 
+namespace taskwire::detail {
+struct blocking_owner;
+}
+
 /// The client for ordinary threads: a call returns its result, and there is no event loop to run.
 ///
 /// *Lifetimes*: handles are cheap to copy, and keep their client open. Arguments need to live only
@@ -222,7 +226,9 @@ class client {
     void close(timeout within = {}) const;
 
   private:
+    friend class work_queue;
     struct state;
+    std::shared_ptr<const detail::blocking_owner> shared_state() const;
     std::string reply_to(proto::encoded_method method, timeout within) const;
 
     std::shared_ptr<state> state_;

@@ -9,8 +9,7 @@
 namespace taskwire::tools {
 
 void check_work_queue_name(const std::string& queue) {
-    const std::string uuid(36, '0');
-    const std::size_t longest = plan_lease("", uuid, retry_delay_max).name().size();
+    const std::size_t longest = short_string_size_max - work_queue_name_size_max();
     if (queue.size() + longest > short_string_size_max)
         throw usage_error(fmt::format("QUEUE has {} bytes, and the names of its retry and lease "
                                       "queues need up to {} more; AMQP allows {}",

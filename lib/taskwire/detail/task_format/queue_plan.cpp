@@ -9,6 +9,7 @@ namespace taskwire::detail::task_format {
 namespace {
 
 constexpr std::size_t name_size_max = 255; // a short string of AMQP
+constexpr std::size_t uuid_size = 36;
 constexpr std::string_view lease_infix = ".lease.";
 /// RabbitMQ 3 drops a message at its first requeue if a queue has the limit -1.
 constexpr broker_version knows_no_delivery_limit{4, 0, 0};
@@ -48,6 +49,10 @@ planned_queue::planned_queue(std::string name, table arguments, std::optional<ta
         throw queue_name_error("the name of queue '" + name_ + "' has " +
                                std::to_string(name_.size()) + " bytes; AMQP allows " +
                                std::to_string(name_size_max));
+}
+
+std::size_t work_queue_name_size_max() {
+    return name_size_max - lease_infix.size() - uuid_size;
 }
 
 std::string failed_queue_of(const std::string& queue) {
@@ -144,7 +149,6 @@ planned_queue plan_reply_queue(const std::string& queue, const std::string& id) 
 }
 
 bool is_reply_queue(std::string_view name) {
-    constexpr std::size_t uuid_size = 36;
     return name.size() > uuid_size && name.substr(0, name.size() - uuid_size).ends_with(".reply.");
 }
 

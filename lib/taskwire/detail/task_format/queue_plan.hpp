@@ -52,6 +52,9 @@ constexpr bool is_high_priority(std::optional<std::uint8_t> priority) {
     return priority > 4;
 }
 
+/// A longer name leaves no room for the names of the queues that belong to it.
+std::size_t work_queue_name_size_max();
+
 /// `mails` -> `mails.failed`
 std::string failed_queue_of(const std::string& queue);
 /// `mails`, 10 s -> `mails.retry.10000`, or `mails.retry.high.10000`. The time comes last, because

@@ -1,0 +1,60 @@
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include <taskwire/detail/blocking_call.hpp>
+#include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/window_halves.hpp>
+
+namespace taskwire::detail {
+
+/// What the members of a blocking client need of its state.
+struct blocking_owner : blocking_state {
+    handle<client_core> held{};
+};
+
+/// Creates the state of a handle. It is never destroyed where its destructor could not use the
+/// loop: in a forked child, or when `std::exit` was called from inside the loop.
+template <class State, class... Arguments>
+std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
+    return {new State{std::forward<Arguments>(arguments)...}, [](const State* state) {
+                const cancellation_deferred uninterrupted;
+                if (state->context->process == process_id() && !state->context->loop.is_entered())
+                    delete state;
+            }};
+}
+
+/// A publisher, consumer, RPC client or work queue of a blocking client. It closes in the
+/// background at its end.
+template <class Core>
+struct blocking_member : blocking_state {
+    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> of)
+        : blocking_state(*owner), client(std::move(owner)), held(std::move(of)) {}
+    ~blocking_member() {
+        const shared_loop::visit locked{context->loop};
+        held = {};
+    }
+    Core& core() const { return *held.core(); }
+
+    /// Counts a message or settlement, and tells whether to write at once. Several threads keep the
+    /// broker busy as it is.
+    bool completes_half(std::size_t window) {
+        return !context->loop.is_shared() && halves.add(window);
+    }
+
+    std::shared_ptr<const blocking_state> client; ///< keeps it open
+    handle<Core> held;
+    window_halves halves;
+};
+
+/// Calls an operation of a handle's core that has no result.
+template <class State, class Operation, class... Arguments>
+void await_operation(const std::shared_ptr<State>& state, std::string_view awaited,
+                     blocking::timeout within, Operation operation, Arguments... arguments) {
+    blocking_call call{state, within};
+    auto& core = state->core();
+    call.demand(awaited, core, std::bind_front(operation, &core, arguments...));
+}
+
+} // namespace taskwire::detail

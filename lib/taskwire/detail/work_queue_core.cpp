@@ -1,0 +1,392 @@
+#include <taskwire/detail/work_queue_core.hpp>
+
+#include <charconv>
+#include <functional>
+
+#include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/session.hpp>
+#include <taskwire/printable.hpp>
+
+namespace taskwire::detail {
+namespace {
+
+/// Tasks have their own deadlines. The publisher's only replaces a channel that confirms nothing.
+constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minutes{10},
+                                            .on_loss = on_loss::publish_again};
+constexpr consumer_options reply_consuming{.prefetch_count = 1'000,
+                                           .on_overflow = on_overflow::stop_reading,
+                                           .on_cancel = on_cancel::consume_again};
+
+failure explain_unconfirmed(const publish_outcome& outcome) {
+    if (outcome.what() == publish_outcome::kind::nacked)
+        return failure_with(outcome.code(), "the queue may be full");
+    if (outcome.what() == publish_outcome::kind::returned)
+        return failure_with(
+            outcome.code(),
+            "the queue or its delay queue is missing; check with `taskwire topology`");
+    std::string text = outcome.text();
+    if (const std::string name = outcome.code().message(); text.starts_with(name))
+        text.erase(0, name.size() + 2); // `describe` adds it again, with a colon
+    return failure_with(outcome.code(), std::move(text));
+}
+
+} // namespace
+
+/// A callback for another core, which calls it inside a transition. So the member runs later, and
+/// is followed by `advance`.
+template <class Member, class... Bound>
+auto work_queue_core::deferred(Member member, Bound... bound) {
+    return [weak = weak_from_this(),
+            call = [member, bound...](work_queue_core& self, auto&... results) {
+                (self.*member)(bound..., std::move(results)...);
+            }](auto&&... results) {
+        if (const auto alive = weak.lock())
+            alive->queue().push(
+                [weak, call, ... kept = std::forward<decltype(results)>(results)]() mutable {
+                    if (const auto self = weak.lock(); self && self->state_ != state::closed) {
+                        call(*self, kept...);
+                        self->advance();
+                    }
+                });
+    };
+}
+
+work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string_view name,
+                                 const work_queue_options& options)
+    : client_(std::move(owner)),
+      options_(options),
+      topology_(std::string{name}, options, uuids_.next()),
+      messages_({.queue = topology_.queue()},
+                std::bind_front(&work_queue_topology::choose_delay_queue, &topology_)),
+      backoff_timer_(get_strand()),
+      deadline_timer_(get_strand()) {}
+
+void work_queue_core::open(operation_id operation, result_callback done) {
+    if (const auto fault = topology_.check_name())
+        return done(fault, {});
+    client_->wait_closed(client_watch_, [self = loops_.hold(*this)](const failure& ended) {
+        const bool has_failed = ended.reason && ended.reason->code;
+        self->end(has_failed ? failure{ended.reason->code, ended.reason}
+                             : failure{errc::connection_closed});
+    });
+    start({}, operation, std::move(done));
+}
+
+void work_queue_core::start(task_request request, operation_id operation, result_callback done) {
+    if (state_ != state::open)
+        return done(refusal_, {});
+    if (const auto fault = request.check())
+        return done(fault, {});
+    if (tasks_.size() >= options_.task_count_max)
+        return done(failure_with(errc::window_full, "see work_queue_options::task_count_max"), {});
+    const auto size = request.body.size();
+    if (unconfirmed_bytes_ != 0 && unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max)
+        return done(
+            failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
+    if (request.id.empty())
+        request.id = uuids_.next();
+    const auto number = ++last_number_;
+    const auto deadline = deadline_after(request.timeout_or(options_.timeout));
+    tasks_.emplace(number, pending_task{std::move(request), deadline, operation, std::move(done)});
+    unconfirmed_bytes_ += size;
+    unsent_.insert(number);
+    deadlines_.emplace(deadline, number);
+    if (operation != 0)
+        cancellable_.emplace(operation, number);
+    arm_timer();
+    advance();
+}
+
+// --- steps
+
+void work_queue_core::advance() {
+    while (!is_in_step_ && !unsent_.empty()) {
+        const auto next = tasks_.find(*unsent_.begin());
+        is_in_step_ = start_step(next->first, next->second.request);
+        if (!is_in_step_)
+            publish(next);
+    }
+    if (state_ == state::closing && tasks_.empty())
+        shut_down();
+}
+
+/// Returns false if the task lacks nothing.
+bool work_queue_core::start_step(task_number number, const task_request& task) {
+    if (const auto next = topology_.next(task)) {
+        has_reply_queue_ |= next->of == work_queue_topology::role::replies;
+        const spec::queue::declare method{.queue = next->queue.name(),
+                                          .passive = next->is_passive,
+                                          .durable = true,
+                                          .arguments = next->queue.arguments()};
+        send_request(proto::encode_method(method),
+                     deferred(&work_queue_core::on_declared, number, *next));
+    } else if (task.operation == task_request::kind::call && !replies_) {
+        client_->open_consumer({topology_.reply_queue(), reply_consuming}, step_,
+                               deferred(&work_queue_core::on_consumer, number));
+    } else if (!publisher_) {
+        client_->open_publisher(task_publishing, step_,
+                                deferred(&work_queue_core::on_publisher, number));
+    } else if (task.operation != task_request::kind::open && !publisher_->admits(0)) {
+        publisher_->ready(step_, deferred(&work_queue_core::on_room, number));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/// After an outage the step is repeated; a refusal ends the task that needed it.
+void work_queue_core::end_step(task_number number, const failure& what) {
+    if (is_outage(what) && !unsent_.empty()) {
+        backoff_timer_.expires_after(backoff_.next());
+        return backoff_timer_.async_wait(deferred(&work_queue_core::on_backoff_over));
+    }
+    is_in_step_ = false;
+    backoff_.reset();
+    if (const auto found = tasks_.find(number); what && found != tasks_.end())
+        fail(found, what);
+}
+
+/// Unlike `client_core::request`, this does not make the client declare the queue again later.
+void work_queue_core::send_request(proto::encoded_method method, close_callback done) {
+    client_->open_channel(
+        0, [self = shared_from_this(), method = std::move(method), done = std::move(done)](
+               const failure& what, const std::shared_ptr<channel_core>& side) mutable {
+            if (what.code == errc::channels_exhausted)
+                return done(what);
+            if (what) // its reason is about the connection, and says nothing about the queue
+                return done({errc::connection_lost});
+            self->topology_.set_version(task_format::version_of(side->owner().server_properties()));
+            side->request(std::move(method), 0,
+                          [side, done = std::move(done)](const failure& answer,
+                                                         const proto::event::reply*) mutable {
+                              side->close(0, [answer, done = std::move(done)](
+                                                 const failure&) mutable { done(answer); });
+                          });
+        });
+}
+
+void work_queue_core::on_declared(task_number number, const work_queue_topology::declaration& sent,
+                                  const failure& answer) {
+    end_step(number, is_outage(answer) ? answer : topology_.on_answer(sent, answer));
+}
+
+void work_queue_core::on_consumer(task_number number, const failure& what,
+                                  std::shared_ptr<consumer_core> opened) {
+    replies_ = std::move(opened);
+    if (replies_)
+        replies_->next(0, deferred(&work_queue_core::on_replies));
+    else
+        topology_.forget();
+    end_step(number, what);
+}
+
+void work_queue_core::on_publisher(task_number number, const failure& what,
+                                   std::shared_ptr<publisher_core> opened) {
+    publisher_ = std::move(opened);
+    end_step(number, what);
+}
+
+void work_queue_core::on_room(task_number number, const failure& what) {
+    if (publisher_->why_ended().get())
+        publisher_ = nullptr;
+    end_step(number, what);
+}
+
+// --- confirms and replies
+
+void work_queue_core::publish(task_map::iterator which) {
+    auto& [number, task] = *which;
+    if (task.request.operation == task_request::kind::open)
+        return complete(which, {});
+    unsent_.erase(number);
+    task.publishing = next_operation();
+    publisher_->publish(
+        task.request.build(messages_, topology_.reply_queue(), std::to_string(number)),
+        task.publishing, deferred(&work_queue_core::on_outcome, number));
+}
+
+/// The broker also nacks or returns a task while its queue is unavailable. So the task is published
+/// once more, after its queues have answered.
+void work_queue_core::on_outcome(task_number number, const publish_outcome& outcome) {
+    const auto found = tasks_.find(number);
+    if (found == tasks_.end())
+        return;
+    pending_task& task = found->second;
+    task.publishing = 0;
+    if (outcome.confirmed()) {
+        task.arrived = arrival::confirmed;
+        unconfirmed_bytes_ -= std::exchange(task.request.body, {}).size();
+        if (task.request.operation == task_request::kind::submit)
+            complete(found, {}, task_result{task.request.id});
+        return;
+    }
+    if (outcome.what() == publish_outcome::kind::unknown)
+        task.arrived = arrival::unknown;
+    if (outcome.what() == publish_outcome::kind::refused || std::exchange(task.is_repeated, true))
+        return fail(found, explain_unconfirmed(outcome));
+    topology_.forget();
+    unsent_.insert(number);
+}
+
+void work_queue_core::on_replies(const failure& what, const delivery& first) {
+    if (!replies_)
+        return;
+    if (what) { // the next call starts over
+        std::exchange(replies_, nullptr)->release({});
+        topology_.forget();
+        return fail_calls(what);
+    }
+    accept(first);
+    while (replies_->has_ready())
+        accept(replies_->take());
+    replies_->next(0, deferred(&work_queue_core::on_replies));
+}
+
+/// A reply can come twice, after its call's timeout, or before its task's confirm.
+void work_queue_core::accept(const delivery& reply) {
+    replies_->settle(reply.channel(), spec::basic::ack{reply.delivery_tag()});
+    const auto text = reply.properties().correlation_id.value_or("");
+    const char* const last = text.data() + text.size();
+    task_number number = 0;
+    if (std::from_chars(text.data(), last, number).ptr != last)
+        return;
+    const auto found = tasks_.find(number);
+    if (found != tasks_.end() && found->second.request.operation == task_request::kind::call)
+        complete(found, {}, {found->second.request.id, reply});
+}
+
+// --- the end of an operation
+
+void work_queue_core::complete(task_map::iterator which, const failure& what, task_result result) {
+    auto& [number, task] = *which;
+    unsent_.erase(number);
+    deadlines_.erase({task.deadline, number});
+    cancellable_.erase(task.operation);
+    unconfirmed_bytes_ -= task.request.body.size();
+    auto done = std::move(task.done);
+    tasks_.erase(which);
+    done.call_in_place(what, std::move(result));
+}
+
+/// Stops publishing the task, and adds to the error whether it can still run.
+void work_queue_core::fail(task_map::iterator which, const failure& why) {
+    const pending_task& task = which->second;
+    if (task.request.operation == task_request::kind::open)
+        return complete(which, why);
+    if (task.publishing != 0 && publisher_ && state_ != state::closed)
+        publisher_->cancel(task.publishing);
+    close_reason reason = reason_of(why);
+    reason.code = why.code;
+    reason.text += (reason.text.empty() ? "task '" : "; task '") + printable(task.request.id);
+    if (task.arrived == arrival::confirmed)
+        reason.text += "' was submitted, and is not cancelled";
+    else if (task.arrived == arrival::unknown || task.publishing != 0)
+        reason.text += "' is not confirmed, but may still run";
+    else
+        reason.text += "' was not submitted";
+    complete(which, {why.code, std::make_shared<const close_reason>(std::move(reason))});
+}
+
+void work_queue_core::fail_calls(const failure& why) {
+    for (auto next = tasks_.begin(); next != tasks_.end();)
+        if (const auto each = next++; each->second.request.operation == task_request::kind::call)
+            fail(each, why);
+}
+
+/// One timer for all operations. One that fires too early finds the later deadline.
+void work_queue_core::arm_timer() {
+    if (deadlines_.empty() || armed_for_ <= deadlines_.begin()->first)
+        return;
+    armed_for_ = deadlines_.begin()->first;
+    deadline_timer_.expires_at(armed_for_);
+    deadline_timer_.async_wait(deferred(&work_queue_core::expire));
+}
+
+void work_queue_core::expire(std::error_code stopped) {
+    if (stopped)
+        return;
+    armed_for_ = never;
+    const std::string name = "'" + printable(topology_.queue()) + "'";
+    for (const auto instant = now(); !deadlines_.empty() && deadlines_.begin()->first <= instant;) {
+        const auto late = tasks_.find(deadlines_.begin()->second);
+        if (late->second.arrived == arrival::confirmed)
+            fail(late, failure_with(errc::call_timed_out, "raise the timeout, or check that " +
+                                                              name + " has workers with --reply"));
+        else
+            fail(late,
+                 failure_with(errc::request_timed_out, "the broker or queue " + name +
+                                                           " is unavailable, blocked or too slow"));
+    }
+    arm_timer();
+}
+
+void work_queue_core::cancel(operation_id operation) {
+    if (const auto found = cancellable_.find(operation); found != cancellable_.end())
+        fail(tasks_.find(found->second), {make_error_code(asio::error::operation_aborted)});
+    else
+        close_waiters_.cancel(operation);
+    advance();
+}
+
+// --- closing
+
+void work_queue_core::close(operation_id operation, close_callback done) {
+    fail_calls(refusal_);
+    close_when_idle(operation, std::move(done));
+}
+
+void work_queue_core::release(std::shared_ptr<void> held) {
+    close_when_idle(0, [held = std::move(held)](const failure&) {});
+}
+
+void work_queue_core::close_when_idle(operation_id operation, close_callback done) {
+    if (state_ == state::closed)
+        return done({});
+    state_ = state::closing;
+    close_waiters_.add(operation, std::move(done));
+    advance();
+}
+
+/// A declaration in flight is awaited, because it could create the reply queue after its deletion.
+/// A reply queue that cannot be deleted expires.
+void work_queue_core::shut_down() {
+    if (is_in_step_) {
+        backoff_timer_.cancel();
+        client_->cancel(step_);
+        if (publisher_)
+            publisher_->cancel(step_);
+        return;
+    }
+    auto then = deferred(&work_queue_core::end_step, task_number{0});
+    is_in_step_ = true;
+    if (replies_)
+        return std::exchange(replies_, nullptr)->close(0, then);
+    if (std::exchange(has_reply_queue_, false))
+        return send_request(
+            proto::encode_method(spec::queue::delete_{.queue = topology_.reply_queue()}), then);
+    if (publisher_)
+        std::exchange(publisher_, nullptr)->release({});
+    end(refusal_);
+    client_->cancel(client_watch_);
+}
+
+void work_queue_core::end(const failure& why) {
+    if (std::exchange(state_, state::closed) == state::closed)
+        return;
+    refusal_ = why;
+    backoff_timer_.cancel();
+    deadline_timer_.cancel();
+    while (!tasks_.empty())
+        fail(tasks_.begin(), why);
+    close_waiters_.complete_all({});
+}
+
+/// Drops waiting handlers uncalled if the io_context is being destroyed. After `end` there are
+/// none.
+void work_queue_core::abandon() {
+    state_ = state::closed;
+    const auto dropped = std::exchange(tasks_, {});
+    close_waiters_.abandon();
+}
+
+} // namespace taskwire::detail

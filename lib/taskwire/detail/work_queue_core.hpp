@@ -1,0 +1,122 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <asio/steady_timer.hpp>
+
+#include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/work_queue_topology.hpp>
+
+namespace taskwire::detail {
+
+/// The operations of a `work_queue`. Each ends once, in `complete`.
+///
+/// Tasks are published in order. Whatever the next task lacks (a queue, the consumer of replies,
+/// the publisher, room in its window) is provided by a *step*, and one step runs at a time. The
+/// client restores the publisher and the consumer after a lost connection.
+/// *Lifetimes*: from `open` until it has closed, its client keeps it alive.
+/// *Thread safety*: only on the strand.
+class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
+  public:
+    using result_callback = callback<const failure&, task_result&&>;
+
+    work_queue_core(std::shared_ptr<client_core> owner, std::string_view name,
+                    const work_queue_options& options);
+
+    const strand& get_strand() const { return client_->get_strand(); }
+    completion_queue& queue() const { return client_->queue(); }
+
+    void open(operation_id operation, result_callback done);
+    /// The result of a submit has only the id.
+    void start(task_request request, operation_id operation, result_callback done);
+    void cancel(operation_id operation);
+    /// Ends the calls, waits for the submits, and deletes the reply queue.
+    void close(operation_id operation, close_callback done);
+    /// The last handle is gone: closes when the last operation has ended.
+    void release(std::shared_ptr<void> held);
+
+  private:
+    friend class loops<work_queue_core>;
+    using task_number = std::uint64_t; ///< ascends; in decimal it is the correlation id
+    enum class state { open, closing, closed };
+    /// What is known about a task's arrival in its queue.
+    enum class arrival { none, unknown, confirmed };
+
+    struct pending_task {
+        task_request request; ///< without its body once it is confirmed
+        time_point deadline;
+        operation_id operation = 0;
+        result_callback done;
+        operation_id publishing = 0; ///< while the publisher has it
+        arrival arrived = arrival::none;
+        bool is_repeated = false;
+    };
+    using task_map = std::map<task_number, pending_task>;
+
+    template <class Member, class... Bound>
+    auto deferred(Member member, Bound... bound);
+
+    void advance();
+    bool start_step(task_number number, const task_request& task);
+    void end_step(task_number number, const failure& what);
+    void on_backoff_over(std::error_code /*stopped*/) { is_in_step_ = false; }
+    void send_request(proto::encoded_method method, close_callback done);
+    void on_declared(task_number number, const work_queue_topology::declaration& sent,
+                     const failure& answer);
+    void on_consumer(task_number number, const failure& what,
+                     std::shared_ptr<consumer_core> opened);
+    void on_publisher(task_number number, const failure& what,
+                      std::shared_ptr<publisher_core> opened);
+    void on_room(task_number number, const failure& what);
+
+    void publish(task_map::iterator which);
+    void on_outcome(task_number number, const publish_outcome& outcome);
+    void on_replies(const failure& what, const delivery& first);
+    void accept(const delivery& reply);
+
+    void complete(task_map::iterator which, const failure& what, task_result result = {});
+    void fail(task_map::iterator which, const failure& why);
+    void fail_calls(const failure& why);
+    void arm_timer();
+    void expire(std::error_code stopped);
+
+    void close_when_idle(operation_id operation, close_callback done);
+    void shut_down();
+    void end(const failure& why);
+    void abandon();
+
+    std::shared_ptr<client_core> client_;
+    work_queue_options options_;
+    task_format::uuid_source uuids_;
+    work_queue_topology topology_;
+    task_format::message_builder messages_;
+    std::shared_ptr<publisher_core> publisher_;
+    std::shared_ptr<consumer_core> replies_; ///< since the first call
+    bool has_reply_queue_ = false;
+
+    const operation_id step_ = next_operation();
+    bool is_in_step_ = false;
+    asio::steady_timer backoff_timer_;
+    proto::growing_pause backoff_{std::chrono::milliseconds{50}, std::chrono::seconds{1}};
+
+    task_map tasks_;
+    std::set<task_number> unsent_;
+    std::set<std::pair<time_point, task_number>> deadlines_;
+    std::map<operation_id, task_number> cancellable_;
+    task_number last_number_ = 0;
+    std::size_t unconfirmed_bytes_ = 0;
+    asio::steady_timer deadline_timer_;
+    time_point armed_for_ = never;
+
+    state state_ = state::open;
+    failure refusal_ = failure_with(errc::channel_closed, "the work queue is closed");
+    const operation_id client_watch_ = next_operation();
+    loops<work_queue_core> loops_;
+    waiters<> close_waiters_;
+};
+
+} // namespace taskwire::detail

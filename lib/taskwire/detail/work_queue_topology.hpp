@@ -1,0 +1,62 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include <taskwire/detail/task_format/queue_plan.hpp>
+#include <taskwire/detail/task_request.hpp>
+
+namespace taskwire::detail {
+
+/// Decides which queues to check or declare before a task is published. It does no I/O.
+///
+/// A queue is declared when the first task needs it. The work queue is created only by `open`,
+/// because a later deletion was intended. A user without the permission to declare a queue may
+/// still be able to publish to it, so publishing decides.
+class work_queue_topology {
+  public:
+    enum class role { work, failed, delay, high_priority_delay, replies };
+    struct declaration {
+        role of;
+        task_format::planned_queue queue;
+        bool is_passive = false;
+    };
+
+    work_queue_topology(std::string queue, const work_queue_options& options,
+                        const std::string& reply_id);
+
+    /// Fails if no worker would accept the name. Only a valid name may be used with `next`.
+    failure check_name() const;
+    const std::string& queue() const { return queue_; }
+    const std::string& reply_queue() const { return replies_.name(); }
+
+    /// Nothing if the task can be published.
+    std::optional<declaration> next(const task_request& task) const;
+    /// Takes an answer that is not `is_outage`. Returns why the task cannot be published, if so.
+    failure on_answer(const declaration& sent, const failure& answer);
+    void set_version(task_format::broker_version version) { version_ = version; }
+    /// A queue may have been deleted: all are checked again.
+    void forget() { states_.clear(); }
+
+    task_format::retry_priority choose_delay_queue(std::chrono::milliseconds time,
+                                                   std::optional<std::uint8_t> priority) const;
+
+  private:
+    enum class state { unknown, missing, forbidden, unusable, usable };
+
+    state state_of(const std::string& name) const;
+    std::optional<declaration> next_for_delay(const task_request& task) const;
+
+    std::string queue_;
+    queue_type type_;
+    bool may_create_;
+    task_format::planned_queue replies_;
+    task_format::broker_version version_;
+    std::map<std::string, state> states_; ///< by name
+};
+
+/// True if a request has failed only because the broker or the queue is unavailable.
+bool is_outage(const failure& answer);
+
+} // namespace taskwire::detail

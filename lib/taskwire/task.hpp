@@ -1,0 +1,78 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <taskwire/message.hpp>
+#include <taskwire/queue_type.hpp>
+#include <taskwire/table.hpp>
+
+namespace taskwire {
+
+/// The options of a `work_queue`.
+struct work_queue_options {
+    /// Creates the queue and its failed queue if the queue is missing.
+    bool create = false;
+    queue_type type = queue_type::quorum; ///< of a queue that is created
+    /// For `open`, and for each task that has no timeout of its own.
+    std::chrono::milliseconds timeout{30'000};
+    /// Submits and calls that have not ended; a further one fails with errc::window_full.
+    std::size_t task_count_max = 100'000;
+    /// The same for the bytes of bodies that are not confirmed yet. One body may have any size.
+    std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;
+};
+
+/// The options of one task. Views need to live only for the call that takes them.
+struct task_options {
+    std::string_view id{}; ///< empty: a new UUID
+    /// The earliest start: a time after publishing, or a point in time.
+    std::optional<std::chrono::milliseconds> delay{};
+    std::optional<std::chrono::system_clock::time_point> at{};
+    /// A task that no worker has taken by then goes to the failed queue. Not for a delayed task.
+    std::optional<std::chrono::milliseconds> ttl{};
+    std::optional<std::uint8_t> priority{};
+    std::string_view type{};
+    std::string_view content_type{};
+    table_view headers{};
+    /// How long `submit` waits for the confirm, or `call` for the result, including outages. The
+    /// default is `work_queue_options::timeout`, to which a call adds its task's delay.
+    std::optional<std::chrono::milliseconds> timeout{};
+};
+
+/// How a task has ended: it has succeeded, or has failed and will not be retried.
+class task_result {
+  public:
+    task_result() = default;
+    /// Without a reply; not `ok`.
+    explicit task_result(std::string task_id) : id_(std::move(task_id)) {}
+    task_result(std::string task_id, const delivery& reply);
+
+    bool ok() const { return is_ok_; }
+    const std::string& id() const { return id_; }
+    /// The command's stdout, also if it has failed.
+    const std::string& output() const { return output_; }
+    /// The exit status as a shell reports it; -1 if there is none, as after a worker's crash.
+    int status() const { return status_; }
+    /// Why it has failed, in one line; empty if it is `ok`.
+    const std::string& error() const { return error_; }
+    /// The last 4 KiB of the command's stderr.
+    const std::string& stderr_tail() const { return stderr_tail_; }
+    /// The number of the last attempt, from 1; 0 if the reply does not have it.
+    int attempt() const { return attempt_; }
+
+  private:
+    std::string id_;
+    std::string output_;
+    std::string error_;
+    std::string stderr_tail_;
+    int status_ = -1;
+    int attempt_ = 0;
+    bool is_ok_ = false;
+};
+
+} // namespace taskwire

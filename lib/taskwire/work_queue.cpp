@@ -1,0 +1,115 @@
+#include <taskwire/work_queue.hpp>
+
+#include <functional>
+
+#include <taskwire/detail/blocking_member.hpp>
+
+namespace taskwire::detail {
+
+/// Shared by a `pending` and the callback of its operation. Needs the loop's lock.
+struct blocking_task {
+    bool has_ended = false;
+    failure fault;
+    task_result result;
+    waiters<> waiting;
+};
+
+} // namespace taskwire::detail
+
+namespace taskwire::blocking {
+namespace {
+
+/// The core keeps the deadlines: it knows what has become of the task.
+constexpr auto until_it_ends = std::chrono::milliseconds::max();
+
+} // namespace
+
+template <class Result>
+Result pending<Result>::get() const {
+    detail::blocking_call locked{queue_, until_it_ends};
+    const auto task = task_; // like the call, it outlives a global handle
+    locked.linger();
+    if (!task->has_ended)
+        locked.demand("a task", task->waiting,
+                      std::bind_front(&detail::waiters<>::add, &task->waiting));
+    if (task->fault)
+        throw error{task->fault};
+    if constexpr (std::same_as<Result, task_result>)
+        return task->result;
+    else
+        return task->result.id();
+}
+
+template <class Result>
+bool pending<Result>::is_ready() const {
+    const detail::blocking_call locked{queue_};
+    return task_->has_ended;
+}
+
+template class pending<std::string>;
+template class pending<task_result>;
+
+struct work_queue::state : detail::blocking_member<detail::work_queue_core> {
+    using blocking_member::blocking_member;
+
+    /// Nobody can get the result of a call any more.
+    ~state() {
+        const detail::shared_loop::visit locked{context->loop};
+        core().close(0, [](const failure&) {});
+    }
+};
+
+work_queue work_queue::open(const client& on, std::string_view name,
+                            const work_queue_options& options) {
+    const auto owner = on.shared_state();
+    detail::blocking_call locked{owner, until_it_ends};
+    const auto core = std::make_shared<detail::work_queue_core>(owner->held.core(), name, options);
+    detail::handle opened{core, owner->held.guard()};
+    locked.demand("a work queue to open", *core,
+                  std::bind_front(&detail::work_queue_core::open, core), [](const task_result&) {});
+    work_queue result;
+    result.state_ = detail::make_blocking_state<state>(owner, std::move(opened));
+    return result;
+}
+
+template <class Result>
+pending<Result> work_queue::start(detail::task_request request) const {
+    pending<Result> started;
+    started.queue_ = state_;
+    started.task_ = std::make_shared<detail::blocking_task>();
+    detail::blocking_call locked{state_};
+    locked.linger();
+    state_->core().start(std::move(request), 0,
+                         [task = started.task_](const failure& what, task_result&& result) {
+                             task->has_ended = true;
+                             task->fault = what;
+                             task->result = std::move(result);
+                             task->waiting.complete_all({});
+                         });
+    return started;
+}
+
+pending<std::string> work_queue::start_submit(std::string_view body,
+                                              const task_options& options) const {
+    return start<std::string>({detail::task_request::kind::submit, body, options});
+}
+
+pending<task_result> work_queue::start_call(std::string_view body,
+                                            const task_options& options) const {
+    return start<task_result>({detail::task_request::kind::call, body, options});
+}
+
+std::string work_queue::submit(std::string_view body, const task_options& options) const {
+    return start_submit(body, options).get();
+}
+
+task_result work_queue::call(std::string_view body, const task_options& options) const {
+    return start_call(body, options).get();
+}
+
+void work_queue::close(timeout within) const {
+    detail::await_operation(state_, "the work queue to close", within,
+                            &detail::work_queue_core::close);
+}
+
+} // namespace taskwire::blocking

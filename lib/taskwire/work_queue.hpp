@@ -1,0 +1,152 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <taskwire/blocking.hpp>
+#include <taskwire/client.hpp>
+#include <taskwire/detail/work_queue_core.hpp>
+#include <taskwire/task.hpp>
+
+namespace taskwire {
+
+/// Submits tasks to the queue of a `taskwire worker`, as `taskwire producer` does.
+///
+/// Any number of operations can be in flight, and they continue after a lost connection. Delivery
+/// is at-least-once: an unconfirmed task is published again, with the same id.
+/// *Lifetimes*: handles are cheap, and keep their client open. The work queue closes when the last
+/// one is gone and every operation has ended. Arguments need to live only for the call.
+/// *Thread safety*: may be used from any thread.
+/// *Errors*: errc::request_timed_out if the task was not confirmed in time, errc::call_timed_out if
+/// it was confirmed but has no result yet, errc::nacked, errc::window_full, the broker's refusal,
+/// or the reason why the client has ended. No error cancels a task that the broker has.
+class work_queue {
+  public:
+    work_queue() = default;
+
+    /// Checks that the queue exists, or creates it. Completes with (error, work_queue).
+    template <class Token = asio::use_awaitable_t<>>
+    static auto open(const client& on, std::string_view name,
+                     const work_queue_options& options = {}, Token&& token = {}) {
+        return detail::initiate<work_queue>(
+            std::make_shared<core>(on.shared().core(), name, options), std::forward<Token>(token),
+            [above = on.shared().guard()](core& self, detail::operation_id operation, auto done) {
+                self.open(operation, [done = std::move(done),
+                                      opened = detail::handle{self.shared_from_this(), above}](
+                                         const failure& what, const task_result&) mutable {
+                    done(what, what ? work_queue{} : work_queue{std::move(opened)});
+                });
+            });
+    }
+
+    /// Completes with (error, std::string) when the broker has confirmed the task: its id.
+    template <class Token = asio::use_awaitable_t<>>
+    auto submit(std::string_view body, const task_options& options = {}, Token&& token = {}) const {
+        return detail::initiate<std::string>(
+            handle_.core(), std::forward<Token>(token),
+            [task = request{request::kind::submit, body, options}](
+                core& self, detail::operation_id operation, auto done) mutable {
+                self.start(std::move(task), operation,
+                           [done = std::move(done)](const failure& what,
+                                                    const task_result& confirmed) mutable {
+                               done(what, std::string{confirmed.id()});
+                           });
+            });
+    }
+
+    /// Submits a task, and completes with (error, task_result) when a worker with `--reply` has
+    /// finished it. A task that has failed is a result, not an error.
+    template <class Token = asio::use_awaitable_t<>>
+    auto call(std::string_view body, const task_options& options = {}, Token&& token = {}) const {
+        return detail::initiate<task_result>(
+            handle_.core(), std::forward<Token>(token),
+            [task = request{request::kind::call, body, options}](
+                core& self, detail::operation_id operation, auto done) mutable {
+                self.start(std::move(task), operation, std::move(done));
+            });
+    }
+
+    /// Fails the calls in flight, waits for the submits, and deletes the reply queue. Completes
+    /// with (error).
+    template <class Token = asio::use_awaitable_t<>>
+    auto close(Token&& token = {}) const {
+        return detail::initiate<>(handle_.core(), std::forward<Token>(token),
+                                  [](core& self, detail::operation_id operation, auto done) {
+                                      self.close(operation, std::move(done));
+                                  });
+    }
+
+    const strand& get_executor() const { return handle_.core()->get_strand(); }
+    explicit operator bool() const { return static_cast<bool>(handle_); }
+
+  private:
+    using core = detail::work_queue_core;
+    using request = detail::task_request;
+
+    explicit work_queue(detail::handle<core> handle) : handle_(std::move(handle)) {}
+
+    detail::handle<core> handle_;
+};
+
+namespace detail {
+struct blocking_state;
+struct blocking_task;
+} // namespace detail
+
+namespace blocking {
+
+/// A submit or a call that is in flight. It keeps its work queue open.
+template <class Result>
+class [[nodiscard]] pending {
+  public:
+    pending() = default;
+    explicit operator bool() const { return task_ != nullptr; }
+
+    /// Waits until the operation has ended, and returns its result or throws its error. It may be
+    /// called again.
+    Result get() const;
+    /// True if `get` would not wait.
+    [[nodiscard]] bool is_ready() const;
+
+  private:
+    friend class work_queue;
+
+    std::shared_ptr<const detail::blocking_state> queue_;
+    std::shared_ptr<detail::blocking_task> task_;
+};
+
+/// Like `taskwire::work_queue`, for ordinary threads. It closes when the last handle and the last
+/// `pending` are gone.
+class work_queue {
+  public:
+    work_queue() = default;
+    explicit operator bool() const { return state_ != nullptr; }
+
+    /// Checks that the queue exists, or creates it.
+    [[nodiscard]] static work_queue open(const client& on, std::string_view name,
+                                         const work_queue_options& options = {});
+
+    /// Returns the task's id when the broker has confirmed it.
+    std::string submit(std::string_view body, const task_options& options = {}) const;
+    /// Submits a task and waits for its result. A task that has failed is a result, not an error.
+    [[nodiscard]] task_result call(std::string_view body, const task_options& options = {}) const;
+
+    /// The same without waiting, so that one thread can have many tasks in flight.
+    pending<std::string> start_submit(std::string_view body,
+                                      const task_options& options = {}) const;
+    pending<task_result> start_call(std::string_view body, const task_options& options = {}) const;
+
+    /// Fails the calls in flight, waits for the submits, and deletes the reply queue.
+    void close(timeout within = {}) const;
+
+  private:
+    struct state;
+    template <class Result>
+    pending<Result> start(detail::task_request request) const;
+
+    std::shared_ptr<state> state_;
+};
+
+} // namespace blocking
+} // namespace taskwire
