@@ -3,7 +3,8 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 
-add_executable(blocking_test broker_test.cpp process_test.cpp scripted_test.cpp writes_test.cpp)
+add_executable(blocking_test broker_test.cpp process_test.cpp scripted_test.cpp work_queue_test.cpp
+    writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
 taskwire_add_test(blocking.scripted fast COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
@@ -20,6 +21,8 @@ endif()
 
 taskwire_add_test(blocking.broker default BROKER EVERY_VERSION
     COMMAND ${with_url} $<TARGET_FILE:blocking_test> --test-suite=broker)
+taskwire_add_test(blocking.work-queue default BROKER EVERY_VERSION MAIN_SUITE
+    COMMAND ${with_url} $<TARGET_FILE:blocking_test> --test-suite=work-queue)
 taskwire_add_test(blocking.tls default BROKER
     COMMAND ${on_broker_sh} tls-url $<TARGET_FILE:blocking_test> --test-suite=broker)
 
@@ -29,6 +32,13 @@ if(TARGET taskwire_example_blocking_worker)
             $<TARGET_FILE_DIR:taskwire_example_blocking_worker>
         PROGRAMS taskwire_example_blocking_new_task taskwire_example_blocking_importer
         PROPERTIES RESOURCE_LOCK task_queue)
+endif()
+
+if(TARGET taskwire_example_submit_tasks AND TARGET taskwire-cli)
+    taskwire_add_test(tools.worker-library extra BROKER EVERY_VERSION
+        COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/tools/worker_library_test.py
+            $<TARGET_FILE:taskwire_example_submit_tasks> ${producer} ${worker} ${broker_sh}
+            ${broker_dir})
 endif()
 
 set(snippets ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py)

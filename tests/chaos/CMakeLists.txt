@@ -6,6 +6,9 @@ add_executable(taskwire_fault_proxy fault_proxy.cpp fault_proxy_main.cpp)
 set_target_properties(taskwire_fault_proxy PROPERTIES OUTPUT_NAME taskwire-fault-proxy)
 add_executable(taskwire_chaos_load load.cpp)
 set_target_properties(taskwire_chaos_load PROPERTIES OUTPUT_NAME taskwire-chaos-load)
+add_executable(taskwire_chaos_calls calls.cpp)
+set_target_properties(taskwire_chaos_calls PROPERTIES OUTPUT_NAME taskwire-chaos-calls)
+target_link_libraries(taskwire_chaos_calls PRIVATE taskwire::client taskwire_build)
 add_executable(taskwire_away_answers away_answers.cpp)
 set_target_properties(taskwire_away_answers PROPERTIES OUTPUT_NAME taskwire-away-answers)
 target_link_libraries(taskwire_away_answers PRIVATE taskwire::proto taskwire_build)
@@ -23,6 +26,8 @@ taskwire_add_test(chaos.stops extra BROKER EVERY_VERSION
 set(own_broker OWN_BROKER PROPERTIES TIMEOUT 7200 COMMAND ${python})
 taskwire_add_test(chaos.library extra GROUP chaos ${own_broker}
     ${here}/chaos.py library:${load} ${proxy} ${broker_sh} --queue-type quorum)
+taskwire_add_test(chaos.calls extra GROUP chaos ${own_broker}
+    ${here}/calls.py $<TARGET_FILE:taskwire_chaos_calls> ${taskwire} ${proxy} ${broker_sh})
 taskwire_add_test(chaos.tools extra GROUP chaos ${own_broker}
     ${here}/chaos.py tools:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
 taskwire_add_test(chaos.features extra GROUP chaos ${own_broker}

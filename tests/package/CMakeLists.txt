@@ -3,9 +3,12 @@
 if(NOT TARGET taskwire_client)
     return()
 endif()
+if(TASKWIRE_BUILD_TOOLS)
+    set(with_worker -D TASKWIRE=${taskwire})
+endif()
 foreach(way IN ITEMS installed fetched)
-    taskwire_add_test(package-consumer.${way} extra GROUP release
-        COMMAND ${CMAKE_COMMAND}
+    taskwire_add_test(package-consumer.${way} extra GROUP release BROKER
+        COMMAND ${with_url} ${CMAKE_COMMAND} ${with_worker}
             -D WAY=${way}
             -D SOURCE=${PROJECT_SOURCE_DIR}
             -D BUILD=${PROJECT_BINARY_DIR}

@@ -22,6 +22,7 @@ else()
     run(${git} add .)
     run(${git} commit -q --no-gpg-sign -m library)
     list(APPEND options -D TASKWIRE_GIT_URL=file://${WORK}/origin
+        -D EXAMPLE=${WORK}/origin/lib/examples/submit_tasks.cpp
         -D CMAKE_UNITY_BUILD=ON -D CMAKE_UNITY_BUILD_BATCH_SIZE=0) # less to compile
 endif()
 run(${CMAKE_COMMAND} ${options})
@@ -32,8 +33,15 @@ execute_process(COMMAND ${WORK}/build/consumer OUTPUT_VARIABLE said COMMAND_ERRO
 if(NOT said STREQUAL "Connection refused: cannot connect to 127.0.0.1:1\n")
     message(FATAL_ERROR "the consumer said: ${said}")
 endif()
+execute_process(COMMAND nm ${WORK}/build/consumer OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
+if(symbols MATCHES "work_queue|task_format")
+    message(FATAL_ERROR "a program without a work queue links its code")
+endif()
 if(WAY STREQUAL "installed")
     include(${CMAKE_CURRENT_LIST_DIR}/other_asio.cmake)
+elseif(TASKWIRE)
+    run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target example)
+    run(${CMAKE_CURRENT_LIST_DIR}/example.sh ${WORK}/build/example ${TASKWIRE})
 endif()
 if(EXISTS ${WORK}/prefix/bin)
     message(FATAL_ERROR "the development component installs programs")

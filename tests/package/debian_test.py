@@ -21,6 +21,17 @@ class Debian(PackageCase):
         self.assertEqual([each.name.split("_")[0] for each in self.packages], ["libtaskwire-dev", "taskwire"])
         print(run("lintian", "--allow-root", "--fail-on", "error", *self.packages))
 
+    def test_a_program_built_from_the_packages_gets_a_result(self):
+        unpacked = self.folder / "unpacked"
+        for each in self.packages:
+            run("dpkg-deb", "--extract", each, unpacked)
+        project = shutil.copytree(SOURCE / "tests/package/consumer", self.folder / "project")
+        example = shutil.copy(SOURCE / "lib/examples/submit_tasks.cpp", project)
+        run("cmake", "-G", "Ninja", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={unpacked}/usr",
+            f"-DEXAMPLE={example}")
+        run("cmake", "--build", project / "build", "--target", "example")
+        run(SOURCE / "tests/package/example.sh", project / "build/example", unpacked / "usr/bin/taskwire")
+
     def test_workers_are_restarted_on_upgrade_and_stopped_on_removal(self):
         root = self.new_root("bookworm")
         shutil.copy(self.packages[-1], root / "tmp/taskwire.deb")

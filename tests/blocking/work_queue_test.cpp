@@ -1,0 +1,317 @@
+#include <cstdlib>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/co_spawn.hpp>
+#include <asio/io_context.hpp>
+
+#include <taskwire/work_queue.hpp>
+
+#include "support.hpp"
+
+/// Both kinds of `work_queue` on the RabbitMQ of $AMQP_URL. The test takes the worker's part, to
+/// choose when and what it replies; tools/worker_library_test.py has real workers.
+namespace taskwire::test::work_queues {
+namespace {
+
+struct with_work_queue {
+    ~with_work_queue() {
+        for (const char* suffix : {"", ".retry.1000", ".retry.high.1000"})
+            CHECK_NOTHROW(remove(name + suffix));
+    }
+
+    blocking::work_queue open(const work_queue_options& options = {},
+                              table_view arguments = {}) const {
+        peer.request(spec::queue::declare{.queue = name, .durable = true, .arguments = arguments});
+        return blocking::work_queue::open(own, name, options);
+    }
+    delivery take() {
+        if (!worker)
+            worker = peer.open_consumer(name, {.no_ack = true});
+        auto task = worker.next_within(60s);
+        if (!task)
+            throw std::runtime_error{"no task has come"};
+        return std::move(*task);
+    }
+    static std::string_view reply_queue(const delivery& task) {
+        return task.properties().reply_to.value_or("");
+    }
+    /// False if the reply queue does not exist.
+    bool reply(const delivery& task, std::string_view output, table_view headers = {}) const {
+        return replies
+            .publish({.routing_key = reply_queue(task), .mandatory = true},
+                     {.headers = headers, .correlation_id = task.properties().correlation_id},
+                     output)
+            .confirmed();
+    }
+    void remove(std::string_view queue) const {
+        peer.request(spec::queue::delete_{.queue = queue});
+    }
+
+    const char* variable = std::getenv("AMQP_URL");
+    std::string url = variable != nullptr ? variable : "AMQP_URL is not set";
+    std::string name = "tasks-" + detail::task_format::uuid_source{}.next();
+    blocking::client own{url};
+    blocking::client peer{url};
+    blocking::publisher replies = peer.open_publisher();
+    blocking::consumer worker;
+};
+
+asio::awaitable<work_queue> open_and_submit(std::string url, std::string name) {
+    const auto options = client_options::from_uri(url);
+    const auto on = co_await client::open(co_await asio::this_coro::executor, options);
+    auto tasks = co_await work_queue::open(on, name);
+    const auto id = co_await tasks.submit("first", {.id = "m-1"});
+    CHECK(id == "m-1");
+    co_return tasks;
+}
+
+template <class Result>
+Result run_until(asio::io_context& io, std::future<Result> done) {
+    const auto end = std::chrono::steady_clock::now() + 60s;
+    while (done.wait_for(0s) != std::future_status::ready) { // another thread may set it
+        REQUIRE(std::chrono::steady_clock::now() < end);
+        io.run_one_for(10ms);
+    }
+    return done.get();
+}
+
+} // namespace
+
+TEST_SUITE_BEGIN("work-queue");
+
+TEST_CASE_FIXTURE(with_work_queue, "a submitted task has its id and its options") {
+    const table headers{{"tenant", "acme"}};
+    const auto id = open().submit("hi", {.ttl = 1h,
+                                         .priority = 3,
+                                         .type = "mail",
+                                         .content_type = "text/plain",
+                                         .headers = headers});
+    const auto task = take();
+    const auto found = task.properties();
+    CHECK(task.body() == "hi");
+    CHECK(found.message_id == id);
+    CHECK(found.expiration == "3600000");
+    CHECK(found.priority == 3);
+    CHECK(found.type == "mail");
+    CHECK(found.content_type == "text/plain");
+    CHECK_FALSE(found.reply_to);
+    CHECK(table{task.headers()}.erase("taskwire-sequence") == headers);
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "calls with one id each get their own first reply") {
+    const auto tasks = open();
+    const auto one = tasks.start_call("1", {.id = "same"});
+    const auto two = tasks.start_call("2", {.id = "same"});
+    const auto first = take();
+    const auto second = take();
+    CHECK(reply_queue(first) == reply_queue(second));
+    CHECK_FALSE(one.is_ready());
+    reply(second, "two",
+          table{{"taskwire-error", "why"},
+                {"reply-status", 65},
+                {"reply-attempt", 2},
+                {"reply-stderr", "tail"}});
+    reply(second, "again");
+    reply(first, "one");
+    CHECK(one.get().ok());
+    CHECK(one.get().output() == "one");
+    CHECK(one.get().status() == -1);
+    CHECK(two.is_ready());
+    const auto failed = two.get();
+    CHECK_FALSE(failed.ok());
+    CHECK(failed.id() == "same");
+    CHECK(failed.output() == "two");
+    CHECK(failed.error() == "why");
+    CHECK(failed.status() == 65);
+    CHECK(failed.attempt() == 2);
+    CHECK(failed.stderr_tail() == "tail");
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a late reply is not taken for that of the next call") {
+    const auto tasks = open();
+    const auto patient = tasks.start_call("", {.timeout = std::chrono::milliseconds::max()});
+    const auto first = take();
+    const auto late = thrown_by([&] { return tasks.call("", {.id = "m-2", .timeout = 500ms}); });
+    CHECK(late.code() ==
+          (says(late, "'m-2' was submitted") ? errc::call_timed_out : errc::request_timed_out));
+    reply(take(), "late");
+    reply(first, "own");
+    CHECK(patient.get().output() == "own");
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error") {
+    CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, name); }), ".create = true"));
+    const auto tasks = open({.create = true});
+    remove(name);
+    const auto why = thrown_by([&] { return tasks.submit(""); });
+    CHECK(why.code() == reply_code::not_found);
+    CHECK(says(why, "was not submitted"));
+    open();
+    CHECK_NOTHROW(tasks.submit(""));
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a full work queue is an error") {
+    const auto tasks = open({}, table{{"x-max-length", 1}, {"x-overflow", "reject-publish"}});
+    tasks.submit("");
+    CHECK(thrown_by([&] { return tasks.call(""); }).code() == errc::nacked);
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a delay queue with other arguments is not used") {
+    const auto tasks = open();
+    peer.request(spec::queue::declare{.queue = name + ".retry.1000", .durable = true});
+    CHECK(says(thrown_by([&] { return tasks.submit("", {.delay = 1s}); }), "inequivalent arg"));
+    remove(name + ".retry.1000");
+    tasks.submit("later", {.delay = 1s, .priority = 9});
+    CHECK(take().headers().find("x-death"));
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a deleted reply queue fails only the calls in flight") {
+    const auto tasks = open();
+    const auto lost = tasks.start_call("");
+    remove(reply_queue(take()));
+    CHECK(thrown_by([&] { return lost.get(); }).code() == reply_code::not_found);
+    const auto next = tasks.start_call("");
+    reply(take(), "fine");
+    CHECK(next.get().output() == "fine");
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects no other") {
+    for (const auto& bad : {std::string{}, std::string(213, 'q')})
+        CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, bad); }), "1 to 212"));
+    const auto tasks = open();
+    using clock = std::chrono::system_clock;
+    for (const auto& bad :
+         std::initializer_list<task_options>{{.delay = 1s, .at = clock::now()},
+                                             {.delay = 1s, .ttl = 1s},
+                                             {.delay = std::chrono::milliseconds::max()},
+                                             {.at = clock::time_point::max()},
+                                             {.ttl = 0s},
+                                             {.timeout = 0s}})
+        CHECK(thrown_by([&] { return tasks.call("", bad); }).code() == std::errc::invalid_argument);
+    CHECK(says(thrown_by([&] { return tasks.submit("", {.id = std::string(256, 'i')}); }),
+               "was not submitted"));
+    tasks.submit("due", {.at = clock::time_point::min()});
+    CHECK(take().body() == "due");
+}
+
+TEST_CASE_FIXTURE(with_work_queue,
+                  "closing ends calls, finishes submits and deletes the reply queue") {
+    auto tasks = open();
+    auto call = tasks.start_call("", {.timeout = 1h});
+    const auto task = take();
+    static_cast<void>(tasks.start_submit("last"));
+    SUBCASE("by close") {
+        tasks.close();
+        CHECK(thrown_by([&] { return call.get(); }).code() == errc::channel_closed);
+        CHECK(says(thrown_by([&] { return tasks.submit(""); }), "the work queue is closed"));
+    }
+    SUBCASE("by the last handle") {
+        own = {};
+        tasks = {};
+        call = {};
+    }
+    CHECK(take().body() == "last");
+    CHECK_FALSE(reply(task, ""));
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a work queue ends with its client") {
+    const auto tasks = open();
+    const auto call = tasks.start_call("", {.timeout = 1h});
+    const auto task = take();
+    own.close();
+    CHECK(thrown_by([&] { return call.get(); }).code() == errc::connection_closed);
+    CHECK(thrown_by([&] { return tasks.submit(""); }).code() == errc::connection_closed);
+    CHECK(thrown_by([&] { return open(); }).code() == errc::connection_closed);
+    remove(reply_queue(task));
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {
+    open();
+    asio::io_context io;
+    const auto on = run_until(
+        io, client::open(io.get_executor(), client_options::from_uri(url), asio::use_future));
+    const auto tasks =
+        run_until(io, work_queue::open(on, name, {.task_count_max = 2, .unconfirmed_bytes_max = 4},
+                                       asio::use_future));
+    for (int round = 0; round < 2; ++round) {
+        auto first = tasks.submit("123", {}, asio::use_future);
+        auto too_large = tasks.submit("45", {}, asio::use_future);
+        auto second = tasks.submit("4", {}, asio::use_future);
+        auto too_many = tasks.submit("", {}, asio::use_future);
+        run_until(io, std::move(first));
+        run_until(io, std::move(second));
+        CHECK(says(thrown_by([&] { return too_large.get(); }), "unconfirmed_bytes_max"));
+        CHECK(says(thrown_by([&] { return too_many.get(); }), "task_count_max"));
+    }
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a call on Asio outlives its handles") {
+    open();
+    asio::cancellation_signal stop;
+    std::vector<std::error_code> ends;
+    auto captured = std::make_shared<work_queue>();
+    const std::weak_ptr handler_state = captured;
+    auto io = std::make_unique<asio::io_context>();
+    *captured = run_until(*io, asio::co_spawn(*io, open_and_submit(url, name), asio::use_future));
+    captured->call("", {.timeout = 1h},
+                   asio::bind_cancellation_slot(
+                       stop.slot(), [&ends, captured](std::error_code code, const task_result&) {
+                           ends.push_back(code);
+                       }));
+    run_until(*io, captured->submit("last", {}, asio::use_future));
+    CHECK(take().body() == "first");
+    const auto task = take();
+    const auto ends_with = [&](std::error_code expected) {
+        *captured = {};
+        io->run_for(60s);
+        CHECK(io->stopped());
+        CHECK(ends == std::vector{expected});
+        CHECK_FALSE(reply(task, ""));
+    };
+    SUBCASE("until its result") {
+        reply(task, "");
+        ends_with({});
+    }
+    SUBCASE("until it is cancelled") {
+        stop.emit(asio::cancellation_type::all);
+        ends_with(make_error_code(asio::error::operation_aborted));
+    }
+    SUBCASE("but not its io_context") {
+        captured.reset();
+        io.reset();
+        CHECK(handler_state.expired());
+        remove(reply_queue(task));
+    }
+}
+
+TEST_SUITE_END();
+TEST_SUITE_BEGIN("scripted");
+
+TEST_CASE("only a call's default timeout includes its delay") {
+    using request = detail::task_request;
+    constexpr auto endless = std::chrono::milliseconds::max();
+    CHECK(request(request::kind::call, "", {.delay = 5s}).timeout_or(2s) == 7s);
+    CHECK(request(request::kind::call, "", {.delay = 5s}).timeout_or(endless) == endless);
+    CHECK(request(request::kind::call, "", {.delay = 5s, .timeout = 6s}).timeout_or(2s) == 6s);
+    CHECK(request(request::kind::submit, "", {.delay = 5s}).timeout_or(2s) == 2s);
+}
+
+TEST_CASE("a user who may declare nothing uses the delay queues of an administrator") {
+    using detail::task_format::retry_priority;
+    detail::work_queue_topology topology{"q", {}, "1"};
+    topology.set_version({4, 0, 5});
+    const detail::task_request task{
+        detail::task_request::kind::submit, "", {.delay = 10s, .priority = 9}};
+    while (const auto next = topology.next(task)) {
+        const bool is_found = next->is_passive && next->queue.name() == "q.retry.high.1000";
+        REQUIRE_FALSE(
+            topology.on_answer(*next, is_found ? failure{} : failure{reply_code::access_refused}));
+    }
+    CHECK(topology.choose_delay_queue(1s, 9) == retry_priority::high);
+    CHECK(topology.choose_delay_queue(1s, 4) == retry_priority::normal);
+    CHECK(topology.choose_delay_queue(10s, 9) == retry_priority::normal);
+}
+
+TEST_SUITE_END();
+
+} // namespace taskwire::test::work_queues
