@@ -112,6 +112,7 @@ install_packages() {
     if ((${#groups[@]} > 0)); then
         sets=(build broker extra-tests packaging fuzz)
         [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || sets+=(platforms)
+        ! is_in release "${groups[@]}" || sets+=(recipes)
     elif [[ ${tiers[*]} == fast ]]; then
         sets=(build fast-tests)
     fi

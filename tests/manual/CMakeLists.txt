@@ -6,5 +6,10 @@ taskwire_add_test(manual.pages extra
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/pages_test.py $<TARGET_FILE:taskwire-manual>)
 taskwire_add_test(manual.recipes extra BROKER
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/recipes_test.py ${producer} ${worker} ${broker_dir})
+set(applications ${python} ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${producer} ${worker}
+    ${broker_dir})
+taskwire_add_test(manual.applications extra BROKER COMMAND ${applications} Python)
+taskwire_add_test(manual.applications-others extra GROUP release BROKER
+    COMMAND ${applications} Others)
 taskwire_add_test(manual.reference fast
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR})

@@ -50,7 +50,7 @@ def as_model(value, kind):
     return model(**{names[key]: as_model(each, model.openapi_types[names[key]]) for key, each in value.items()})
 
 
-class Recipes(unittest.TestCase):
+class PageCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         vhost = uuid.uuid4().hex
@@ -70,6 +70,14 @@ class Recipes(unittest.TestCase):
         self.assertEqual(done.returncode, 0, f"{line}\n{done.stderr}")
         return done.stdout
 
+    def check_handler(self, language, command):
+        self.shell(f"taskwire producer --create {language} 21 many 0")
+        self.assertEqual(self.shell(f"taskwire worker --stay-open {'' if language == 'sh' else '--jsonl'} "
+                                    f"--retry none --exit-when-empty {language} {command}; echo $?"), "42\n0\n1\n")
+        self.assertRegex(self.shell(f"taskwire failed {language} --json"), r'"error":"exit status 1: \S')
+
+
+class Recipes(PageCase):
     def reject_orders(self):
         with pika.BlockingConnection(pika.URLParameters(self.url)) as connection:
             channel = connection.channel()
@@ -110,11 +118,7 @@ class Recipes(unittest.TestCase):
                                       perl="perl").items():
             with self.subTest(language):
                 (self.home / "handler").write_text(blocks(language, ["tools/docs/handlers.md"])[0])
-                self.shell(f"taskwire producer --create {language} 21 many 0")
-                self.assertEqual(self.shell(f"taskwire worker --stay-open {'' if language == 'sh' else '--jsonl'} "
-                                            f"--retry none --exit-when-empty {language} {program} handler; echo $?"),
-                                 "42\n0\n1\n")
-                self.assertRegex(self.shell(f"taskwire failed {language} --json"), r'"error":"exit status 1: \S')
+                self.check_handler(language, f"{program} handler")
 
     def run_pod(self, pod):
         """Runs the containers in order; returns the first exit status that is not 0, or else 0."""

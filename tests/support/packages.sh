@@ -11,6 +11,7 @@ usage: packages.sh SET...
   fast-tests, default-tests, extra-tests
            what each tier of tests/run.sh needs besides; a tier includes those before it
   packaging what cpack needs for Debian packages
+  recipes  Go, PostgreSQL and npm, for the programs in the manual
   arm64    the cross compiler
   platforms mingw-w64, Wine and Boost, for the long form of the tests
   fuzz     clang 19 with libFuzzer, and what reads its coverage
@@ -41,6 +42,10 @@ packages_of() {
             microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter
         ;;
     packaging) echo dpkg-dev file ;;
+    recipes)
+        echo golang-go postgresql
+        command -v npm >/dev/null || echo npm # other builds of Node.js include it, and conflict
+        ;;
     arm64) echo g++-aarch64-linux-gnu ;;
     platforms) echo g++-mingw-w64-x86-64-posix clang-19 lld-19 wine wine64 libboost1.81-dev ;;
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
@@ -86,8 +91,8 @@ install_missing() {
     return "$status"
 }
 
-# Debian starts a service as soon as it is installed. We only need the files of RabbitMQ and
-# Prometheus, and must open no port. So if we install them, and the administrator has no policy of his
+# Debian starts a service as soon as it is installed. We only need the files of these
+# servers, and must open no port. So if we install them, and the administrator has no policy of his
 # own, services stay off while apt runs and at the next boot.
 policy=/usr/sbin/policy-rc.d
 
@@ -133,6 +138,7 @@ main() {
         units+=(rabbitmq-server.service epmd.service epmd.socket)
     fi
     if [[ " ${missing[*]} " == *" prometheus "* ]]; then units+=(prometheus.service); fi
+    if [[ " ${missing[*]} " == *" postgresql "* ]]; then units+=(postgresql.service); fi
     if ((${#units[@]} > 0)); then
         forbid_services
         install_missing "${missing[@]}"
