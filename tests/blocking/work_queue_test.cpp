@@ -179,6 +179,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects n
     for (const auto& bad : {std::string{}, std::string(213, 'q')})
         CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, bad); }), "1 to 212"));
     const auto tasks = open();
+    const table copy_to{{"CC", "ann@example.org"}};
     using clock = std::chrono::system_clock;
     for (const auto& bad :
          std::initializer_list<task_options>{{.delay = 1s, .at = clock::now()},
@@ -186,6 +187,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects n
                                              {.delay = std::chrono::milliseconds::max()},
                                              {.at = clock::time_point::max()},
                                              {.ttl = 0s},
+                                             {.headers = copy_to},
                                              {.timeout = 0s}})
         CHECK(thrown_by([&] { return tasks.call("", bad); }).code() == std::errc::invalid_argument);
     CHECK(says(thrown_by([&] { return tasks.submit("", {.id = std::string(256, 'i')}); }),

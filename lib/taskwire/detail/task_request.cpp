@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <taskwire/detail/task_format/headers.hpp>
+
 namespace taskwire::detail {
 
 task_request::task_request(kind of, std::string_view bytes, const task_options& options)
@@ -38,6 +40,11 @@ failure task_request::check() const {
         return invalid("a task's `ttl` must be from 1 ms to ten years; omit it for no expiry");
     if (timeout && timeout->count() <= 0)
         return invalid("a task's `timeout` must be positive; for none, give milliseconds::max()");
+    // The broker would close the channel, and fail the other tasks in flight.
+    for (const auto name : {task_format::cc_header, task_format::bcc_header})
+        if (const auto keys = headers.find(name); keys && !keys->as_array())
+            return invalid(
+                "RabbitMQ routes by the headers CC and BCC; use another name, or an array");
     return {};
 }
 

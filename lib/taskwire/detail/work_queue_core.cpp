@@ -27,7 +27,9 @@ failure explain_unconfirmed(const publish_outcome& outcome) {
     std::string text = outcome.text();
     if (const std::string name = outcome.code().message(); text.starts_with(name))
         text.erase(0, name.size() + 2); // `describe` adds it again, with a colon
-    return failure_with(outcome.code(), std::move(text));
+    const bool by_peer = outcome.code().category() == reply_category();
+    return {outcome.code(), std::make_shared<const close_reason>(
+                                close_reason{outcome.code(), std::move(text), by_peer, {}})};
 }
 
 } // namespace
