@@ -55,9 +55,14 @@ class Pages(unittest.TestCase):
                 self.assertIn("SEE ALSO", shown.stdout)
 
     def test_links_lead_somewhere(self):
-        for page in (TOOLS.parent / "README.md", *TOOLS.rglob("*.md")):
-            for target in re.findall(r"\]\(([^)#]+)", page.read_text()):
-                self.assertTrue((page.parent / target).exists(), f"{page}: {target}")
+        for page in (TOOLS.parent / "README.md", *TOOLS.rglob("*.md"), *TOOLS.parent.glob("lib/**/*.md")):
+            for path, anchor in re.findall(r"(?<=[^[&])\]\(([\w./-]*)#?([\w-]*)\)", page.read_text()):
+                with self.subTest(f"{page}: {path}#{anchor}"):
+                    target = page.parent / path if path else page
+                    self.assertTrue(target.exists())
+                    if anchor:
+                        headings = re.findall(r"^#+ (.*)", target.read_text().lower(), re.M)
+                        self.assertIn(anchor, [re.sub(r"[^\w -]", "", each).replace(" ", "-") for each in headings])
 
     def type_into(self, shell, preparation):
         """Types each line with a tab on a terminal, then has the shell print it."""

@@ -13,7 +13,7 @@ import pika
 import worker_support
 from worker_support import ProcessCase, WorkerCase
 
-# What a worker with two --jobs needs at most, as tools/docs/production.md says. The queues are those of a
+# What a worker with two --jobs needs at most, as tools/docs/edge-cases.md says. The queues are those of a
 # work queue with one --retry, and of one without.
 SETUP = """
 Name = <<"%s">>, Full = <<Name/binary, "-full">>, All = <<".*">>,
