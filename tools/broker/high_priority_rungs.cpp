@@ -23,7 +23,7 @@ template <class Connection>
 asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool may_create) {
     try {
         if (may_create) {
-            const std::string difference = co_await declare(on, plan);
+            const std::string difference = co_await tools::declare(on, plan);
             co_return difference.empty();
         }
     } catch (const error& refusal) {
