@@ -1,0 +1,75 @@
+#pragma once
+
+#include <scheduler/action_queue.hpp>
+#include <scheduler/capacity.hpp>
+#include <scheduler/options.hpp>
+#include <scheduler/permit_pool.hpp>
+#include <scheduler/poller.hpp>
+
+#include <algorithm>
+#include <span>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+/// The scheduler's view of the limits that it shares with other workers: a run needs a permit from
+/// each pool. All workers acquire them in the same order, so none can deadlock with another.
+/// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
+class shared_limiter {
+  public:
+    shared_limiter(const scheduler_options& options, action_queue& actions)
+        : actions_(actions), slot_count_(options.slot_count) {
+        for (const permit_limit& each : options.shared_limits)
+            pools_.emplace_back(each, options.seed);
+    }
+
+    /// Asks for the permits that the room could use, and reduces it to those that are here.
+    void limit_room(capacity& room, const poller& source, bool is_connected, time_point now) {
+        if (pools_.empty())
+            return;
+        permit_demand demand = measure_demand(room, source, now);
+        demand.wanted = is_connected ? demand.wanted : 0;
+        room.awaits_backlog = room.run_limit > demand.taken && demand.wanted == 0;
+        for (permit_pool& each : pools_) {
+            each.update(demand, now);
+            actions_.wake_at(each.changes_at(now));
+            const std::uint64_t allowed = each.room(now);
+            room.run_limit = std::min(room.run_limit, allowed);
+            demand.taken = std::min(demand.taken, allowed);
+            demand.wanted = std::min(demand.wanted, allowed - demand.taken);
+        }
+    }
+    bool may_start(time_point now) const {
+        return std::ranges::all_of(pools_, [now](const auto& each) { return each.may_start(now); });
+    }
+    void on_start(time_point now) {
+        for (permit_pool& each : pools_)
+            each.on_start(now);
+    }
+
+    std::span<permit_pool> pools() { return pools_; }
+
+  private:
+    permit_demand measure_demand(const capacity& room, const poller& source, time_point now) const {
+        permit_demand result;
+        std::uint64_t possible = 0;
+        for (std::size_t queue = 0; queue < room.queues.size(); ++queue) {
+            const queue_capacity& own = room.queues[queue];
+            const std::uint64_t taken = own.held + source.incoming(queue, now);
+            const std::uint64_t ready = source.backlog(queue, now);
+            result.running += own.running;
+            result.taken += std::min(batches_for(taken, own.batch_size), own.run_limit);
+            possible += std::min(batches_for(taken + ready, own.batch_size), own.run_limit);
+        }
+        result.taken = std::min(result.taken, saturating_sub(slot_count_, result.running));
+        result.wanted =
+            saturating_sub(std::min({possible, room.run_limit, room.task_limit}), result.taken);
+        return result;
+    }
+
+    action_queue& actions_;
+    std::uint64_t slot_count_;
+    std::vector<permit_pool> pools_;
+};
+
+} // namespace taskwire::tools::scheduling
