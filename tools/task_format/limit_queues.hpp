@@ -1,0 +1,28 @@
+#pragma once
+
+#include <task_format/queue_plan.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace taskwire::tools {
+
+/// The queues of a limit that workers share. They hold no tasks, and expire when nobody uses them.
+struct limit_queues {
+    planned_queue permits; // each consumer is a permit
+    planned_queue line;    // each consumer is a worker that waits for one
+    planned_queue starts;  // of a slow rate: a message until the next start is due
+};
+
+/// *Errors*: throws queue_name_error.
+inline limit_queues plan_limit_queues(const std::string& limit_name, bool is_rate) {
+    constexpr std::chrono::milliseconds expiry = std::chrono::days{3}; // the slowest rate is 1/d
+    const std::string name = limit_name + (is_rate ? ".shared-rate" : ".shared-jobs");
+    table arguments;
+    arguments.append("x-queue-type", "quorum");
+    arguments.append("x-expires", std::int64_t{expiry.count()});
+    return {{name, arguments}, {name + ".waiting", arguments}, {name + ".starts", arguments}};
+}
+
+} // namespace taskwire::tools

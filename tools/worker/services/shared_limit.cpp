@@ -1,0 +1,156 @@
+#include <worker/services/shared_limit.hpp>
+
+#include <broker/queues.hpp>
+#include <units/duration.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::chrono::seconds last_start_wait_max{2};
+constexpr std::chrono::seconds record_retry_pause{5};
+
+} // namespace
+
+shared_limit::shared_limit(const service_context& context, scheduling::permit_pool& pool,
+                           std::function<void(const advice&)> on_fatal)
+    : service(context.executor),
+      context_(context),
+      pool_(pool),
+      on_fatal_(std::move(on_fatal)),
+      client_(context.executor, context.over.control(),
+              {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
+               .records_starts = pool.limit().records_starts(),
+               .must_exist = context.options.shared.must_exist,
+               .on_lost = [this](const error& fault) { on_failure(fault); }}),
+      recorded_(context.executor),
+      record_pause_(context.executor) {}
+
+std::string_view shared_limit::option() const {
+    return pool_.limit().is_rate() ? "--shared-rate" : "--shared-jobs";
+}
+
+asio::awaitable<void> shared_limit::run() {
+    while (!is_stopped()) {
+        const auto request = pool_.next_request(clock::now());
+        if (!request) {
+            wakes_at_ = pool_.request_at();
+            co_await sleep_until(wakes_at_);
+            continue;
+        }
+        try {
+            const std::uint64_t answer = co_await client_.execute(*request);
+            if (is_stopped())
+                break;
+            pool_.on_answer(answer, clock::now());
+            if (request->type == scheduling::permit_request::kind::restore)
+                on_restored();
+            context_.intake.call(&scheduling::scheduler::on_deadline);
+        } catch (const error& fault) {
+            on_failure(fault);
+        }
+    }
+}
+
+void shared_limit::on_scheduled() {
+    if (pool_.request_at() < wakes_at_)
+        wake();
+    if (pool_.limit().records_starts() && recording_until_ != pool_.occupied_until()) {
+        recording_until_ = pool_.occupied_until();
+        asio::co_spawn(context_.executor, record_start(recording_until_), escalate);
+    }
+    if (pool_.is_waiting() && !std::exchange(has_waited_, true))
+        context_.log.info(fmt::format("{} of '{}' is reached; tasks wait in the queue", option(),
+                                      context_.options.limit_name));
+}
+
+// --- the end
+
+asio::awaitable<void> shared_limit::record_start(clock::time_point until) {
+    for (auto now = clock::now(); now < until && !is_stopped(); now = clock::now()) {
+        std::string obstacle;
+        try {
+            const publish_outcome outcome = co_await client_.record_start(
+                std::chrono::ceil<std::chrono::milliseconds>(until - now));
+            if (outcome.confirmed()) {
+                recorded_until_ = std::max(recorded_until_, until);
+                recorded_.now();
+                break;
+            }
+            obstacle = outcome.text();
+        } catch (const error& fault) {
+            obstacle = explain(fault).problem;
+        }
+        if (is_stopped())
+            break;
+        context_.log.warning_once(
+            fmt::format("cannot record a start for --shared-rate, so the next "
+                        "task can start early if this worker exits: {}",
+                        obstacle));
+        co_await record_pause_.wait_for(record_retry_pause);
+    }
+}
+
+asio::awaitable<void> shared_limit::await_last_start() {
+    const auto deadline = std::min(pool_.occupied_until(), clock::now() + last_start_wait_max);
+    while (recorded_until_ < pool_.occupied_until() && clock::now() < deadline)
+        co_await recorded_.wait_until(deadline);
+}
+
+void shared_limit::close() {
+    record_pause_.now();
+    client_.close();
+}
+
+// --- trouble
+
+void shared_limit::on_restored() {
+    has_worked_ = true;
+    problem_.clear();
+    if (std::exchange(is_reported_, false)) {
+        context_.log.info(
+            fmt::format("{} can be checked again; tasks start in {}, after the running ones of all "
+                        "workers have been counted",
+                        option(), spell_duration(scheduling::permit_pool::reclaim_time)));
+    }
+}
+
+void shared_limit::on_failure(const error& fault) {
+    if (is_stopped())
+        return;
+    pool_.on_failure(clock::now());
+    const advice reason = explain(fault);
+    problem_ = fmt::format("cannot check {}: {}", option(), reason.problem);
+    if (!has_worked_ && is_channel_error(fault) && !is_away(fault))
+        on_fatal_({problem_, reason.remedy, reason.code});
+    else if (!std::exchange(is_reported_, true))
+        context_.log.warning(problem_ + "; no task starts until that works again");
+    context_.intake.call(&scheduling::scheduler::on_deadline);
+}
+
+advice shared_limit::explain(const error& fault) const {
+    advice_context about = context_.queues.front().context;
+    about.queue = client_.queue();
+    advice result = advise(fault, about);
+    if (!is_channel_error(fault) || fault.reason() == nullptr)
+        return result;
+    result.problem = printable(fault.reason()->text); // it says which of the queues
+    if (fault.code() == reply_code::access_refused)
+        result.remedy = fmt::format("the user needs the configure and read permissions on the "
+                                    "queues whose names start with '{}'",
+                                    about.queue);
+    else if (fault.code() == reply_code::not_found)
+        result.remedy = "create it as a quorum queue, or remove --must-exist";
+    else if (result.problem.find("inequivalent") != std::string::npos)
+        result.remedy = "delete that queue if nothing else uses it, or give another --shared-limit";
+    return result;
+}
+
+} // namespace taskwire::tools::worker

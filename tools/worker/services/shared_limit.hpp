@@ -1,0 +1,58 @@
+#pragma once
+
+#include <scheduler/permit_pool.hpp>
+#include <worker/services/permit_client.hpp>
+#include <worker/services/service.hpp>
+#include <worker/services/service_context.hpp>
+
+#include <functional>
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Serves --shared-jobs or --shared-rate: it passes the requests of the scheduler's permit_pool to
+/// the broker, and reports trouble. While the broker does not answer, no task starts.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class shared_limit : public service {
+  public:
+    shared_limit(const service_context& context, scheduling::permit_pool& pool,
+                 std::function<void(const advice&)> on_fatal);
+
+    asio::awaitable<void> run();
+    /// Call it whenever the scheduler has had an input.
+    void on_scheduled();
+    /// The broker was down when the worker started, so others may still have to reclaim permits.
+    void on_early_outage() { pool_.on_failure(clock::now()); }
+    /// Waits, for two seconds at most, until an exit lets no other worker start too early.
+    asio::awaitable<void> await_last_start();
+    void close();
+
+    /// Why the worker cannot know whether it is within the limit; "" if it can.
+    const std::string& problem() const { return problem_; }
+    /// The option, if other workers have the permits that this one needs; otherwise "".
+    std::string_view awaited_option() const { return pool_.is_waiting() ? option() : ""; }
+
+  private:
+    std::string_view option() const;
+    void on_restored();
+    void on_failure(const error& fault);
+    advice explain(const error& fault) const;
+    asio::awaitable<void> record_start(clock::time_point until);
+
+    const service_context& context_;
+    scheduling::permit_pool& pool_;
+    std::function<void(const advice&)> on_fatal_;
+    permit_client client_;
+    clock::time_point wakes_at_ = {};
+    clock::time_point recording_until_ = {};
+    clock::time_point recorded_until_ = {};
+    wake_up recorded_;
+    wake_up record_pause_;
+    std::string problem_;
+    bool is_reported_ = false; // that problem
+    bool has_worked_ = false;
+    bool has_waited_ = false;
+};
+
+} // namespace taskwire::tools::worker
