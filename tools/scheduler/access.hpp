@@ -35,20 +35,20 @@ inline queue_access choose_access(const scheduler_options& options, const queue_
     if (traits.has_single_active_consumer) { // a fetch would bypass the active one
         // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a
         // batch can be running tasks while it has credit.
-        const bool may_pause = traits.is_quorum && !options.has_several_queues() && share == 1;
+        const bool may_pause = traits.is_quorum && !options.fetches_on_demand() && share == 1;
         return {.consumer_count = 1,
                 .consumer_prefetch = share,
                 .keeps_consumer = needs_consumer || !may_pause,
                 .is_single_active = true};
     }
-    if (!options.has_several_queues() && options.batch_size == 1) {
+    if (!options.fetches_on_demand() && options.batch_size == 1) {
         return {.consumer_count = options.consumer_count,
                 .consumer_prefetch = share,
                 .keeps_consumer = needs_consumer};
     }
     // With one queue, a consumer brings the first task of a batch. An auto-delete queue that never
     // has a consumer is not deleted.
-    const bool has_consumer = !options.has_several_queues() || traits.expires;
+    const bool has_consumer = !options.fetches_on_demand() || traits.expires;
     return {.consumer_count = has_consumer ? 1U : 0U,
             .keeps_consumer = has_consumer && needs_consumer,
             .is_polled = true,

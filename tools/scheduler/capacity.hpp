@@ -32,6 +32,8 @@ struct capacity {
     std::uint64_t task_limit = 0; // tasks that --max-tasks allows
     std::chrono::milliseconds batch_wait{0};
     bool is_draining = false;
+    /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
+    bool awaits_backlog = false;
     std::vector<queue_capacity> queues = {};
 };
 

@@ -59,7 +59,7 @@ bool scheduler::may_start(const task& first, bool has_planned) {
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||
                      !actions_.is_due(batch_due_at(first), now_)))
         return false;
-    return actions_.is_due(rate_.next_at(), now_);
+    return actions_.is_due(rate_.next_at(), now_) && shared_.may_start(now_);
 }
 
 void scheduler::start(task& first) {
@@ -80,6 +80,7 @@ void scheduler::start(task& first) {
     started_count_ += first.is_counted ? 0 : size;
     expects_suspects_ = suspects_.contains(first.number);
     rate_.on_start(size, now_);
+    shared_.on_start(now_);
     poller_.on_start(queue, options_.rate.interval * size);
     if (options_.retries.is_worn_out(first.crashes.count)) {
         first.is_counted = true;

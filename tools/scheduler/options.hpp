@@ -1,5 +1,6 @@
 #pragma once
 
+#include <scheduler/permit_pool.hpp>
 #include <scheduler/rate_limiter.hpp>
 #include <scheduler/retry_policy.hpp>
 
@@ -39,6 +40,7 @@ struct scheduler_options {
     std::uint64_t seed = 0; // decides which queue has the first turn
     poll_intervals polling = {};
     rate_limit rate = {};
+    std::vector<permit_limit> shared_limits = {};
     std::optional<std::uint64_t> task_count_max = {};
 
     retry_policy retries = {};
@@ -60,6 +62,8 @@ struct scheduler_options {
     /// True if it takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
     bool has_several_queues() const { return queue_count() > 1; }
+    /// True if a free slot does not mean that the next task of a queue may start.
+    bool fetches_on_demand() const { return has_several_queues() || !shared_limits.empty(); }
 };
 
 } // namespace taskwire::tools::scheduling

@@ -21,6 +21,7 @@ poller::poller(const scheduler_options& options, const consumer_set& consumers,
                action_queue& actions)
     : intervals_(options.polling),
       is_strict_(options.is_strict),
+      polls_without_room_(options.fetches_on_demand()),
       consumers_(consumers),
       actions_(actions),
       selector_(options),
@@ -144,9 +145,10 @@ void poller::plan(const capacity& room, time_point now) {
     const bool may_fill =
         task_limit > 0 && reserved <= room.run_limit && std::ranges::any_of(sources_, has_gap);
     if (free_count == 0 && !may_fill) {
-        if (sources_.size() > 1 && actions_.is_due(polled_at_ + intervals_.busy, now)) {
+        const auto pause = room.awaits_backlog ? intervals_.idle : intervals_.busy;
+        if (polls_without_room_ && actions_.is_due(polled_at_ + pause, now)) {
             poll_all(now);
-            actions_.wake_at(now + intervals_.busy);
+            actions_.wake_at(now + pause);
         }
         return;
     }
@@ -293,6 +295,14 @@ std::uint64_t poller::incoming(std::size_t queue, time_point now) const {
     const source& of = sources_[queue];
     return (of.fetch.is_awaited(now) ? of.fetch.tasks_left : 0) +
            (of.probe.is_awaited(now) ? of.probe.tasks_left : 0);
+}
+
+std::uint64_t poller::backlog(std::size_t queue, time_point now) const {
+    const source& of = sources_[queue];
+    if (!may_poll(queue) || of.fetch.is_overdue(now) || of.poll.is_overdue(now))
+        return 0;
+    const bool probes = of.ready == 0U && !of.probe.is_in_flight() && now >= of.probe_at;
+    return probes ? 1 : saturating_sub(of.ready.value_or(0), of.fetch.tasks_left);
 }
 
 bool poller::is_filling(std::size_t queue, time_point now) const {

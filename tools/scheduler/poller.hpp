@@ -54,6 +54,8 @@ class poller {
 
     /// Tasks that are being fetched.
     std::uint64_t incoming(std::size_t queue, time_point now) const;
+    /// Tasks that it would fetch if it had room. A probe that is due counts as one.
+    std::uint64_t backlog(std::size_t queue, time_point now) const;
     /// True while an answer may add to the queue's batch.
     bool is_filling(std::size_t queue, time_point now) const;
     bool is_fetching(time_point now) const;
@@ -101,6 +103,7 @@ class poller {
 
     poll_intervals intervals_;
     bool is_strict_;
+    bool polls_without_room_;
     const consumer_set& consumers_;
     action_queue& actions_;
     queue_selector selector_;

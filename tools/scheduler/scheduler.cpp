@@ -16,6 +16,7 @@ scheduler::scheduler(const scheduler_options& options)
     : options_(options),
       slots_(options.slot_count, options.queue_count()),
       rate_(options.rate),
+      shared_(options, actions_),
       consumers_(options_, actions_),
       poller_(options_, consumers_, actions_),
       outbox_(actions_),
@@ -91,6 +92,7 @@ void scheduler::measure_room() {
         if (of.failures.next_at() > now_)
             actions_.wake_at(of.failures.next_at());
     }
+    shared_.limit_room(room_, poller_, is_connected_, now_);
 }
 
 // --- commands and answers that only change the room

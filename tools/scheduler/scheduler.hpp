@@ -8,6 +8,7 @@
 #include <scheduler/outbox.hpp>
 #include <scheduler/poller.hpp>
 #include <scheduler/recognition.hpp>
+#include <scheduler/shared_limiter.hpp>
 #include <scheduler/slots.hpp>
 #include <scheduler/task.hpp>
 #include <scheduler/task_history.hpp>
@@ -47,6 +48,8 @@ class scheduler {
     std::optional<any_action> next_action() { return actions_.pop(); }
     /// `never` if no timer is set. An early call of on_deadline() does no harm.
     time_point deadline() const { return actions_.deadline(); }
+    /// These have requests of their own. Call on_deadline() after each answer.
+    std::span<permit_pool> permit_pools() { return shared_.pools(); }
 
     // --- commands
     /// Takes tasks from that queue from now on. Every queue is closed at first.
@@ -252,6 +255,7 @@ class scheduler {
     action_queue actions_;
     slots slots_;
     rate_limiter rate_;
+    shared_limiter shared_;
     consumer_set consumers_;
     poller poller_;
     outbox outbox_;
