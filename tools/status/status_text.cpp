@@ -43,7 +43,9 @@ text_row row_of(const worker_report& worker) {
             grouped(worker.done),
             grouped(worker.retried),
             grouped(worker.failed),
-            worker.not_ready.empty() ? "ready" : worker.not_ready};
+            !worker.not_ready.empty()    ? worker.not_ready
+            : worker.waiting_for.empty() ? "ready"
+                                         : "waiting for " + worker.waiting_for};
 }
 
 } // namespace

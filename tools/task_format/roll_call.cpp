@@ -84,6 +84,7 @@ nlohmann::ordered_json to_json(const worker_report& report) {
             {"slots", report.slots},
             {"busy", report.busy},
             {"not_ready", report.not_ready.empty() ? object() : object(report.not_ready)},
+            {"waiting_for", report.waiting_for.empty() ? object() : object(report.waiting_for)},
             {"consumers", report.consumers},
             {"running", report.running},
             {"prefetched", report.prefetched},
@@ -117,7 +118,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
                          .failed = number("failed"),
                          .is_paused = member_of(all, "paused") == true,
                          .is_queue_unavailable = member_of(all, "queue_unavailable") == true,
-                         .failed_queue = text("failed_queue")};
+                         .failed_queue = text("failed_queue"),
+                         .waiting_for = text("waiting_for")};
     if (result.id.empty())
         return std::nullopt;
     for (const nlohmann::json& each : member_of(all, "oldest_tasks"))

@@ -57,6 +57,7 @@ struct worker_report {
     std::vector<std::chrono::milliseconds> retry_delays = {};
     std::string failed_queue = {};
     std::vector<std::string> lease_queues = {};
+    std::string waiting_for = {}; // the option of a shared limit that is reached, or ""
 };
 
 nlohmann::ordered_json to_json(const worker_report& report);
