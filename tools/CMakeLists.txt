@@ -54,6 +54,7 @@ taskwire_add_room(scheduler
         lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp
         poller.cpp queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp
         task.cpp task_history.cpp
+        permit_pool.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io
     SOURCES descriptor.cpp end_signals.cpp output.cpp
@@ -126,6 +127,7 @@ taskwire_add_room(worker
         services/empty_check.cpp services/expected_retries.cpp services/pause_watch.cpp
         services/queue_counter.cpp services/queue_sampler.cpp services/queue_supervisor.cpp
         services/retry_monitor.cpp services/roll_call_responder.cpp services/waiting_tasks.cpp
+        services/permit_client.cpp services/shared_limit.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(schedule

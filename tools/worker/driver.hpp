@@ -29,6 +29,8 @@ class driver {
   public:
     /// The first argument is the number of a queue.
     struct handlers {
+        /// The scheduler has had an input, and its actions are executed.
+        std::function<void()> on_scheduled;
         /// The scheduler is idle, and its state may have changed.
         std::function<void()> on_idle;
         /// Before the scheduler gets it.

@@ -31,6 +31,7 @@ void driver::execute_actions() {
     alarm_.ring_by(scheduler_.deadline(), [this] { call(&scheduler::on_deadline); });
     for (const auto& each : std::exchange(waiters_, {}))
         each->now();
+    report_.on_scheduled();
     if (scheduler_.is_idle())
         report_.on_idle();
 }

@@ -80,12 +80,14 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       services_(strand_),
       supervisor_(parts_, [this](const advice& why) { fail(why); }),
       sampler_(parts_),
-      monitor_(parts_, sampler_),
+      monitor_(parts_, sampler_, limits_),
       empty_check_(parts_),
       changed_(strand_),
       alarm_(strand_) {
     for (const work_queue& each : queues_)
         pauses_.emplace_back(parts_, supervisor_, each.number);
+    for (scheduling::permit_pool& each : scheduler_.permit_pools())
+        limits_.emplace_back(parts_, each, [this](const advice& why) { fail(why); });
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         say_.line().share_terminal_with(out_);
@@ -102,6 +104,7 @@ int worker::run() {
         alarm_.stop();
         driver_.stop_timers();
         services_.stop();
+        std::ranges::for_each(limits_, &shared_limit::close);
         monitor_.close();
         over_.control().close();
         family_->stop();
@@ -239,6 +242,8 @@ void worker::start_work() {
     monitor_.on_working();
     services_.start(monitor_);
     services_.start(supervisor_);
+    for (shared_limit& each : limits_)
+        services_.start(each);
     if (monitor_.shows_counts())
         services_.start(sampler_);
     if (options_.exit_when_empty)
@@ -266,6 +271,9 @@ asio::awaitable<void> worker::close() {
     lifecycle_.on_closing();
     out_.close();
     monitor_.on_closing();
+    for (shared_limit& each : limits_)
+        if (!lifecycle_.is_hurried())
+            co_await each.await_last_start();
     services_.stop();
     if (lifecycle_.is_broker_silent())
         over_.main().close(asio::detached); // soon ends what waits for an answer

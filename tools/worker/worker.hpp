@@ -16,6 +16,7 @@
 #include <worker/services/pause_watch.hpp>
 #include <worker/services/queue_supervisor.hpp>
 #include <worker/services/roll_call_responder.hpp>
+#include <worker/services/shared_limit.hpp>
 #include <worker/stop_watchdog.hpp>
 
 #include <asio/cancellation_signal.hpp>
@@ -98,6 +99,7 @@ class worker {
     service_group services_;
     queue_supervisor supervisor_;
     queue_sampler sampler_;
+    std::deque<shared_limit> limits_;
     monitor monitor_;
     empty_check empty_check_;
     std::deque<pause_watch> pauses_;             // by queue

@@ -7,6 +7,7 @@
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <csignal>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@ namespace taskwire::tools::worker {
 
 driver::handlers worker::make_handlers() {
     return {
+        .on_scheduled = [this] { std::ranges::for_each(limits_, &shared_limit::on_scheduled); },
         .on_idle =
             [this] {
                 lifecycle_.on_idle(clock::now());
@@ -87,6 +89,8 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
 
 void worker::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
+    if (lifecycle_.is(phase::starting))
+        std::ranges::for_each(limits_, &shared_limit::on_early_outage);
     if (const auto* lost = std::get_if<client_event::lost>(&event)) {
         const error cause(failure{lost->why.code, std::make_shared<close_reason>(lost->why)});
         over_.make_room(cause);

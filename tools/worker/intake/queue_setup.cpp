@@ -18,7 +18,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
                                                  bool may_be_stream) {
     const client on = over.main();
     // With several queues, no consumer shows at the start whether the user may read this one.
-    const bool must_be_readable = options.queues.size() > 1;
+    const bool must_be_readable = options.fetches_on_demand();
     std::optional<bool> is_log;
     if ((may_be_stream || must_be_readable) && !over.may_overflow())
         is_log = co_await is_stream(on, queue.name, must_be_readable);
@@ -41,7 +41,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
 } // namespace
 
 bool depends_on_traits(const worker_options& options) {
-    return options.queues.size() > 1 || options.batch_size || options.rate.interval.count() > 0 ||
+    return options.fetches_on_demand() || options.batch_size || options.rate.interval.count() > 0 ||
            (options.runner() == runner_kind::stay_open && options.prefetch_count > options.jobs);
 }
 

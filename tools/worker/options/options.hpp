@@ -2,6 +2,7 @@
 
 #include <cli/shared_options.hpp>
 #include <health/address.hpp>
+#include <scheduler/permit_pool.hpp>
 #include <scheduler/rate_limiter.hpp>
 #include <scheduler/retry_policy.hpp>
 #include <worker/runners/output_shape.hpp>
@@ -84,6 +85,8 @@ struct worker_options {
     scheduling::rate_limit rate;
     std::chrono::milliseconds batch_wait{200};
     std::optional<std::uint16_t> batch_size;
+    std::vector<scheduling::permit_limit> shared_limits; // --shared-jobs, then --shared-rate
+    std::string limit_name;
 
     output_mode printing = output_mode::automatic;
     std::uint64_t group_size_max = std::uint64_t{16} << 20U;
@@ -99,6 +102,7 @@ struct worker_options {
         return stays_open ? runner_kind::stay_open : runner_kind::process;
     }
     bool runs_commands() const { return runner() != runner_kind::print; }
+    bool fetches_on_demand() const { return queues.size() > 1 || !shared_limits.empty(); }
     char terminator() const { return null_terminated ? '\0' : '\n'; }
 };
 

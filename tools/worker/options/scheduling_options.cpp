@@ -3,6 +3,7 @@
 #include <cli/option_value.hpp>
 #include <cli/takes.hpp>
 #include <encoding/text.hpp>
+#include <task_format/limit_queues.hpp>
 
 #include <fmt/format.h>
 
@@ -16,20 +17,48 @@ namespace {
 
 constexpr std::string_view decimal_digits = "0123456789";
 
+/// Beyond this, a permit's period would be too short for a timer.
+constexpr std::chrono::milliseconds shared_interval_min{1};
+
+struct typed_rate {
+    std::uint64_t count = 1;
+    std::chrono::milliseconds span{0};
+
+    /// Rounds up: never faster than was asked for.
+    std::chrono::nanoseconds interval() const {
+        const std::chrono::nanoseconds least{1};
+        return (span - least) / static_cast<std::int64_t>(count) + least;
+    }
+};
+
 /// `10/s`, `100/5m`, or so many a second.
-std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
+std::string read_rate(const std::string& text, typed_rate& out) {
     const std::size_t slash = text.find('/');
     std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
     if (!time.empty() && time.find_first_of(decimal_digits) != 0)
         time.insert(time.begin(), '1');
-    std::uint64_t count = 0;
-    std::chrono::milliseconds span{0};
-    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, count).empty() ||
-        !parse_positive_duration(time, span).empty())
+    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
+        !parse_positive_duration(time, out.span).empty())
         return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
-    const std::chrono::nanoseconds least{1}; // rounds up: never faster than was asked for
-    interval = (span - least) / static_cast<std::int64_t>(count) + least;
-    return interval > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+    return out.interval() > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+}
+
+std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
+    typed_rate rate;
+    std::string fault = read_rate(text, rate);
+    if (fault.empty())
+        interval = rate.interval();
+    return fault;
+}
+
+std::string parse_shared_rate(const std::string& text, scheduling::permit_limit& out) {
+    typed_rate rate;
+    if (std::string fault = read_rate(text, rate); !fault.empty())
+        return fault;
+    if (rate.interval() < shared_interval_min)
+        return fmt::format("'{}' is more than 1000/s; give each worker a --rate instead", text);
+    out = scheduling::permits_for_rate(rate.count, rate.span);
+    return "";
 }
 
 /// Splits a value of --queue at its commas, except at `\,`. Blanks around a comma are dropped.
@@ -121,6 +150,40 @@ void check_batch(const worker_options& options) {
     }
 }
 
+void complete_shared_limits(const raw_scheduling& raw, worker_options& options) {
+    if (raw.shared_jobs)
+        options.shared_limits.push_back({.count = *raw.shared_jobs});
+    if (raw.shared_rate)
+        options.shared_limits.push_back(*raw.shared_rate);
+    if (options.shared_limits.empty()) {
+        if (!options.limit_name.empty())
+            throw usage_error("--shared-limit needs --shared-jobs or --shared-rate");
+        return;
+    }
+    const std::string option = raw.shared_jobs ? "--shared-jobs" : "--shared-rate";
+    if (raw.shared_jobs && !options.runs_commands())
+        throw usage_error("--shared-jobs needs a COMMAND");
+    if (raw.shared_rate && options.batch_size)
+        throw usage_error("--shared-rate cannot be used with --batch; use --shared-jobs or --rate");
+    if (options.runner() == runner_kind::stay_open && options.prefetch_count > options.jobs)
+        throw usage_error(option + " takes a task only when it may start; remove --prefetch");
+    if (options.limit_name.empty() && options.queues.size() > 1)
+        throw usage_error(option + " applies to all of the worker's queues together; name that "
+                                   "limit with --shared-limit NAME");
+    if (options.limit_name.empty())
+        options.limit_name = options.queues.front().name;
+    refuse_url(options.limit_name);
+    if (options.limit_name.starts_with("amq."))
+        throw usage_error("the broker reserves names that start with amq.; give another name with "
+                          "--shared-limit");
+    try {
+        plan_limit_queues(options.limit_name, false);
+    } catch (const queue_name_error&) {
+        throw usage_error(
+            "the name of the limit is too long; give a shorter one with --shared-limit");
+    }
+}
+
 } // namespace
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
@@ -142,6 +205,16 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
          {"--burst", takes::number(raw.burst, {1, 65'535}),
           "Number of tasks that may start at once under --rate",
           "The default is what the rate allows in 100ms, and at least 1."},
+         {"--shared-jobs", takes::number(raw.shared_jobs, {1, job_count_max}),
+          "Run at most N tasks at once, over all workers",
+          "Give every worker the same value. --jobs still limits each worker. This is a throttle, "
+          "not a lock: the command of a frozen or disconnected worker can overlap with another."},
+         {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, parse_shared_rate),
+          "Limit how often tasks start, over all workers",
+          "Give every worker the same value, from 1/d to 1000/s. Retries count as starts."},
+         {"--shared-limit", takes::text("NAME", out.limit_name),
+          "Share these two limits among several queues",
+          "Workers with the same NAME count together. The default is the name of the queue."},
          {"--batch", takes::number(out.batch_size, {1, 10'000}),
           "Give one command up to N bodies, one per line of stdin",
           "If the command fails, each task of the batch is run again on its own."},
@@ -199,6 +272,7 @@ void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
         check_batch(options);
     if (options.batch_size && options.batch_wait > options.ack_deadline / 2)
         throw usage_error("--batch-wait must be at most half of --ack-deadline");
+    complete_shared_limits(raw, options);
     if (options.rate.interval.count() == 0) {
         if (raw.burst)
             throw usage_error("--burst needs a --rate");
@@ -218,8 +292,9 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .batch_wait = from.batch_wait,
         .weights = {},
         .is_strict = from.is_strict,
-        .seed = from.queues.size() > 1 ? std::random_device{}() : 0,
+        .seed = from.fetches_on_demand() ? std::random_device{}() : 0,
         .rate = from.rate,
+        .shared_limits = from.shared_limits,
         .task_count_max = from.task_count_max,
         .retries = from.retries,
         .breaker_threshold = from.failure_count_max,

@@ -16,6 +16,8 @@ struct raw_scheduling {
     std::vector<std::string> queues;
     std::string instance; // of a systemd unit, still escaped
     std::optional<std::uint16_t> burst;
+    std::optional<std::uint16_t> shared_jobs;
+    std::optional<scheduling::permit_limit> shared_rate;
 };
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw);

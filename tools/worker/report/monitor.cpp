@@ -31,7 +31,8 @@ bool is_about_commands(scheduling::event_kind which) {
 
 } // namespace
 
-monitor::monitor(const service_context& context, const queue_sampler& samples)
+monitor::monitor(const service_context& context, const queue_sampler& samples,
+                 const std::deque<shared_limit>& limits)
     : service(context.executor),
       options_(context.options),
       say_(context.log),
@@ -39,6 +40,7 @@ monitor::monitor(const service_context& context, const queue_sampler& samples)
       connection_(context.outages),
       control_(context.over.control()),
       samples_(samples),
+      limits_(limits),
       counts_(clock::now()),
       ticker_(context.executor, context.log),
       next_report_(context.executor) {
@@ -216,6 +218,9 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     }
     if (!connection_.binding_problem().empty())
         return connection_.binding_problem();
+    for (const shared_limit& each : limits_)
+        if (!each.problem().empty())
+            return each.problem();
     if (phase_ != health::service_phase::ready)
         return "starting";
     for (std::size_t queue = 0; queue < options_.queues.size(); ++queue) {
@@ -274,6 +279,9 @@ worker_report monitor::report_on(std::size_t queue) const {
                          .retry_delays = options_.retries.delays.times,
                          .failed_queue = of.failed,
                          .lease_queues = of.leases.queues()};
+    for (const shared_limit& each : limits_)
+        if (result.waiting_for.empty())
+            result.waiting_for = each.awaited_option();
     const auto now = clock::now();
     for (const auto& [number, each] : driver_.tasks().held_tasks()) {
         if (each.queue() != queue)

@@ -10,6 +10,7 @@
 #include <worker/report/event_text.hpp>
 #include <worker/report/statistics.hpp>
 #include <worker/services/queue_sampler.hpp>
+#include <worker/services/shared_limit.hpp>
 
 #include <optional>
 #include <string>
@@ -23,7 +24,8 @@ namespace taskwire::tools::worker {
 class monitor : public service {
   public:
     /// *Errors*: throws usage_error if it cannot listen.
-    monitor(const service_context& context, const queue_sampler& samples);
+    monitor(const service_context& context, const queue_sampler& samples,
+            const std::deque<shared_limit>& limits);
     monitor(const monitor&) = delete;
     monitor& operator=(const monitor&) = delete;
     ~monitor() = default;
@@ -67,6 +69,7 @@ class monitor : public service {
     const connection_watch& connection_;
     const carrier& control_;
     const queue_sampler& samples_;
+    const std::deque<shared_limit>& limits_;
     statistics counts_;
     health::metrics metrics_;
     std::optional<health::server> server_;

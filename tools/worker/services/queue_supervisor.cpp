@@ -93,7 +93,7 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
 
 asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
     work_queue& of = queues_[queue];
-    if (!of.traits.is_complete && queues_.size() > 1 &&
+    if (!of.traits.is_complete && options_.fetches_on_demand() &&
         states_[queue].reopen_at == scheduling::never) {
         of.traits.expires = true; // it may, now that no fetch renews it
         driver_.call(&scheduler::open_queue, queue, of.traits);
@@ -116,12 +116,12 @@ void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
     const std::string& obstacle = states_[queue].trait_obstacle;
     if (obstacle.empty())
         return;
-    const bool fetches = queues_.size() > 1 || options_.batch_size;
+    const bool fetches = options_.fetches_on_demand() || options_.batch_size;
     log_.warning_once(fmt::format(
         "cannot read the properties of queue '{}': {}; {}", queues_[queue].name, obstacle,
         fetches ? "if it has a single active consumer its tasks can overlap, and if it is "
                   "auto-delete or expires the broker can delete it; a worker with one queue and no "
-                  "--batch is safe for such a queue"
+                  "--batch or shared limit is safe for such a queue"
                 : "in case it is auto-delete or expires, the worker keeps a consumer, which holds "
                   "the next task"));
 }
@@ -145,7 +145,7 @@ void queue_supervisor::on_fetch_failed(std::size_t queue, const error& fault) {
     if (needs_consumer && states_[queue].is_set_up) {
         queues_[queue].traits.has_single_active_consumer = true;
         driver_.call(&scheduler::open_queue, queue, queues_[queue].traits);
-    } else if (!is_only_queue || !is_away(fault)) {
+    } else if (options_.fetches_on_demand() || !is_away(fault)) {
         on_failed(queue, fault);
     }
 }
@@ -155,7 +155,7 @@ void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     driver_.call(is_deleted(fault) ? &scheduler::on_queue_deleted : &scheduler::close_queue, queue);
     if (was_draining || is_stopped())
         return;
-    if (queues_.size() == 1)
+    if (queues_.size() == 1 && !(options_.fetches_on_demand() && is_away(fault)))
         return on_fatal_(advise_on_loss(queues_[queue], fault));
     note(queue, fault);
     queue_state& state = states_[queue];
