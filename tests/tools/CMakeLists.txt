@@ -28,6 +28,7 @@ taskwire_add_room_test(task_format
 taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
+    ../simulation/shared_limits_test.cpp
     breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp crash_evidence_test.cpp
     idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
     lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
@@ -117,6 +118,7 @@ add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay policies result_faults rights scheduling side_jobs status steering
         topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
+add_worker_tests(extra EVERY_VERSION SUITES shared_limits)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

@@ -8,11 +8,13 @@ import collections
 import itertools
 import os
 import subprocess
+import time
 
 import worker_support
 from worker_support import WorkerCase
 
 TASK_COUNT = 48
+SHARED = {"jobs": 2, "rate": 40}
 OPTIONS = {
     "queues": ("one", "weights", "strict"),
     "queue type": ("quorum", "classic", "single active"),
@@ -24,6 +26,7 @@ OPTIONS = {
     "delays": (False, True),
     "end": ("--exit-when-empty", "--exit-when-idle", "--max-tasks"),
     "workers": (1, 2),
+    "shared": (None, "jobs", "rate", "jobs and rate"),
 }
 
 # A body is "NUMBER", or "NUMBER bad" if its first attempt fails.
@@ -39,10 +42,14 @@ def pairs_of(row):
     return set(itertools.combinations(sorted(row.items()), 2))
 
 
+def shared_limits(row):
+    return [each for each in SHARED if each in (row["shared"] or "")]
+
+
 def covering_rows():
     """A few combinations in which each pair of values occurs, chosen greedily."""
     rows = [dict(zip(OPTIONS, values)) for values in itertools.product(*OPTIONS.values())]
-    rows = [(row, pairs_of(row)) for row in rows]
+    rows = [(row, pairs_of(row)) for row in rows if not (row["batch"] and "rate" in shared_limits(row))]
     missing = set().union(*(pairs for _, pairs in rows))
     while missing:
         row, pairs = max(rows, key=lambda each: len(each[1] & missing))
@@ -55,6 +62,8 @@ class Pairs(WorkerCase):
         """Creates and fills the queues; returns their names, and the numbers of the bad tasks."""
         queues = [f"{self.queue}-{each}" for each in ("a", "b")[:1 if row["queues"] == "one" else 2]]
         bad = set(range(5, TASK_COUNT, 12)) if row["failures"] else set()
+        for name, suffix in itertools.product(shared_limits(row), ("", ".waiting")):
+            self.addCleanup(self.channel.queue_delete, f"{queues[0]}.shared-{name}{suffix}")
         for place, queue in enumerate(queues):
             for suffix in ("", ".failed", ".retry.100", ".retry.1000"):
                 self.addCleanup(self.channel.queue_delete, queue + suffix)
@@ -76,6 +85,9 @@ class Pairs(WorkerCase):
         result += ["--strict"] * (row["queues"] == "strict")
         for name in ("rate", "batch", "breaker"):
             result += [f"--{name}", str(row[name])] * bool(row[name])
+        for name in shared_limits(row):
+            result += [f"--shared-{name}", str(SHARED[name])]
+        result += ["--shared-limit", queues[0]] * bool(row["shared"])
         value = {"--exit-when-idle": ["3s"], "--max-tasks": [str(attempt_count // row["workers"])]}
         return [*result, row["end"], *value.get(row["end"], [])]
 
@@ -84,6 +96,7 @@ class Pairs(WorkerCase):
         ledger = os.path.join(self.folder.name, "ledger")
         command = ["--", "sh", "-c", COMMAND, ledger]
         arguments = ["-I", "", *self.arguments_of(row, queues, TASK_COUNT + len(bad)), *command]
+        begin = time.time()
         for worker in [self.start(*arguments) for _ in range(row["workers"])]:
             _, err = worker.communicate(timeout=worker_support.PATIENCE_S)
             self.assertIn(worker.returncode, (0, 1) if row["breaker"] and bad else (0,), err)
@@ -93,6 +106,9 @@ class Pairs(WorkerCase):
             lines = [Line(*each.split()[:7], each.split()[7:]) for each in file]
         self.check_outcomes(lines, bad)
         self.check_limits(row, lines)
+        if "rate" in shared_limits(row):
+            starts = sorted(float(each.rest[0]) for each in lines if each.what == "begin")
+            self.assertGreater(starts[SHARED["rate"]] - begin, 1)
         self.assertEqual([self.count(each) for each in queues], [0] * len(queues))
 
     def check_outcomes(self, lines, bad):
@@ -111,6 +127,8 @@ class Pairs(WorkerCase):
             self.assertLessEqual(int(each.slot), row["jobs"])
             self.assertEqual((each.worker, each.slot) in busy, each.what != "begin")
             busy ^= {(each.worker, each.slot)}
+            if "jobs" in shared_limits(row):
+                self.assertLessEqual(len(busy), SHARED["jobs"])
             if each.what == "begin":
                 starts[each.worker].append((float(each.rest[0]), int(each.size)))
         for runs in starts.values() if row["rate"] else ():

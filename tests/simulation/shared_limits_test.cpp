@@ -1,0 +1,299 @@
+// Several real schedulers under shared limits, against a model of the broker in virtual time.
+#include <scheduler/scheduler.hpp>
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <random>
+
+namespace taskwire::tools::scheduling::shared_simulation {
+
+namespace {
+
+using namespace std::chrono_literals;
+using duration = time_point::duration;
+
+/// What the broker knows of one worker, for one limit.
+struct subscriptions {
+    std::uint64_t permits = 0;
+    std::uint64_t places_in_line = 0;
+};
+
+struct model_worker {
+    explicit model_worker(const scheduler_options& options)
+        : tasks(options), held(options.shared_limits.size()) {}
+
+    scheduler tasks;
+    std::vector<subscriptions> held;
+    std::uint64_t epoch = 0; // of its connection for permits
+    time_point cut_off_until = {};
+    time_point wakes_at = never;
+    std::uint64_t running = 0;
+    std::uint64_t start_count = 0;
+    bool is_dead = false;
+};
+
+/// The work queue never runs empty, and faults affect only the permits.
+class world {
+  public:
+    world(std::vector<permit_limit> limits, duration run_time, std::uint32_t seed = 1,
+          std::size_t worker_count = 6)
+        : limits_(std::move(limits)), run_time_(run_time), random_(seed), dead_(limits_.size()) {
+        while (workers_.size() < worker_count)
+            add_worker();
+    }
+
+    /// Returns how many tasks have started.
+    std::size_t run_for(duration time) {
+        const std::size_t before = starts_.size();
+        const time_point end = now_ + time;
+        while (!events_.empty() && events_.begin()->first <= end) {
+            const auto next = events_.extract(events_.begin());
+            now_ = next.key();
+            next.mapped()();
+        }
+        now_ = end;
+        return starts_.size() - before;
+    }
+
+    void replace_busy_worker() {
+        model_worker& victim = *std::ranges::max_element(workers_, {}, &model_worker::running);
+        victim.is_dead = true;
+        running_ -= std::exchange(victim.running, 0);
+        std::ranges::fill(victim.held, subscriptions{});
+        add_worker();
+    }
+    void restart_broker() {
+        revive_node();
+        for (model_worker& each : workers_)
+            disconnect(each, 2s + draw(4s));
+    }
+    /// It has the workers with running tasks, and their consumers stay counted.
+    void kill_node() {
+        for (model_worker& each : workers_) {
+            if (each.running == 0)
+                continue;
+            for (std::size_t limit = 0; limit < limits_.size(); ++limit)
+                dead_[limit] += each.held[limit].permits;
+            disconnect(each, draw(4s));
+        }
+    }
+    void revive_node() { std::ranges::fill(dead_, 0); }
+
+    std::uint64_t greatest_overlap() const { return greatest_overlap_; }
+    std::uint64_t request_count() const { return request_count_; }
+    bool has_served_all() const {
+        return std::ranges::count(workers_, 0U, &model_worker::start_count) == 0;
+    }
+    std::ptrdiff_t most_starts_in(duration window) const {
+        std::ptrdiff_t most = 0;
+        for (auto first = starts_.begin(); first != starts_.end(); ++first)
+            most = std::max(most, std::lower_bound(first, starts_.end(), *first + window) - first);
+        return most;
+    }
+
+  private:
+    duration draw(duration most) { return most * static_cast<int>(1 + random_() % 100) / 100; }
+    duration latency() { return draw(2ms); }
+
+    void after(duration pause, model_worker& of, std::function<void()> event) {
+        events_.emplace(now_ + pause, [this, &of, event = std::move(event)] {
+            if (of.is_dead)
+                return;
+            event();
+            drive(of);
+        });
+    }
+
+    void add_worker() {
+        model_worker& added = workers_.emplace_back(scheduler_options{
+            .slot_count = 4, .prefetch = 4, .seed = random_(), .shared_limits = limits_});
+        added.tasks.open_queue(0, {}, now_);
+        added.tasks.on_connected(false, now_);
+        drive(added);
+    }
+
+    void disconnect(model_worker& which, duration time) {
+        ++which.epoch;
+        which.cut_off_until = now_ + time;
+        std::ranges::fill(which.held, subscriptions{});
+        for (permit_pool& each : which.tasks.permit_pools())
+            each.on_failure(now_);
+        after({}, which, [this, &which] { which.tasks.on_deadline(now_); });
+    }
+
+    void drive(model_worker& which) {
+        while (const auto next = which.tasks.next_action())
+            execute(which, *next);
+        time_point due = which.tasks.deadline();
+        for (std::size_t limit = 0; limit < limits_.size(); ++limit) {
+            permit_pool& pool = which.tasks.permit_pools()[limit];
+            if (const auto request = pool.next_request(now_))
+                send(which, limit, *request);
+            due = std::min(due, pool.request_at());
+        }
+        if (due >= which.wakes_at)
+            return;
+        which.wakes_at = due;
+        after(std::max<duration>(due - now_, 1us), which, [this, &which, due] {
+            if (which.wakes_at != due)
+                return;
+            which.wakes_at = never;
+            which.tasks.on_deadline(now_);
+        });
+    }
+
+    void execute(model_worker& by, const any_action& next) {
+        constexpr std::uint32_t ready = 1'000;
+        if (std::holds_alternative<action::subscribe>(next))
+            FAIL("a consumer would bring tasks without a permit");
+        if (std::holds_alternative<action::poll>(next)) {
+            ++request_count_;
+            after(latency(), by, [this, &by] { by.tasks.on_polled(0, queue_counts{ready}, now_); });
+        } else if (const auto* fetch = std::get_if<action::fetch>(&next)) {
+            for (const permit_pool& each : by.tasks.permit_pools())
+                REQUIRE(each.room(now_) >= fetch->count);
+            after(latency(), by, [this, &by, request = *fetch] {
+                for (std::size_t count = 0; count < request.count; ++count)
+                    by.tasks.on_delivery({}, {}, now_);
+                by.tasks.on_fetched(request, std::uint32_t{ready}, now_);
+            });
+        } else if (const auto* run = std::get_if<action::run>(&next)) {
+            starts_.push_back(now_);
+            ++by.start_count;
+            ++by.running;
+            greatest_overlap_ = std::max(greatest_overlap_, ++running_);
+            after(run_time_, by, [this, &by, slot = run->slot] {
+                --by.running;
+                --running_;
+                by.tasks.on_runs_ended({&slot, 1}, {.status = run_status::done}, now_);
+            });
+        }
+    }
+
+    void send(model_worker& from, std::size_t limit, permit_request request) {
+        ++request_count_;
+        after(latency(), from, [this, &from, limit, request, epoch = from.epoch] {
+            permit_pool& pool = from.tasks.permit_pools()[limit];
+            if (epoch != from.epoch)
+                return;
+            if (now_ < from.cut_off_until)
+                return pool.on_failure(now_);
+            const std::uint64_t number = answer(from.held[limit], limit, request);
+            after(latency(), from, [this, &from, &pool, epoch, number] {
+                if (epoch == from.epoch)
+                    pool.on_answer(number, now_);
+                from.tasks.on_deadline(now_);
+            });
+        });
+    }
+
+    std::uint64_t answer(subscriptions& own, std::size_t limit, permit_request request) {
+        using enum permit_request::kind;
+        if (request.type == restore || request.type == hold)
+            own.permits = request.count;
+        if (request.type == count_line)
+            own.places_in_line = request.count;
+        std::uint64_t sum = request.type == count ? dead_[limit] : 0;
+        for (const model_worker& each : workers_)
+            sum += request.type == count_line ? each.held[limit].places_in_line
+                                              : each.held[limit].permits;
+        return sum;
+    }
+
+    std::vector<permit_limit> limits_;
+    duration run_time_;
+    std::mt19937 random_;
+    std::vector<std::uint64_t> dead_; // consumers, by limit
+    time_point now_{1h};
+    std::multimap<time_point, std::function<void()>> events_;
+    std::deque<model_worker> workers_;
+    std::vector<time_point> starts_;
+    std::uint64_t running_ = 0;
+    std::uint64_t greatest_overlap_ = 0;
+    std::uint64_t request_count_ = 0;
+};
+
+} // namespace
+
+TEST_SUITE("shared limits") {
+    TEST_CASE("workers use a shared limit fully, and each gets a turn") {
+        for (const std::uint64_t limit : {1U, 2U, 10U}) {
+            for (const duration run_time : {200ms, 4'000ms}) {
+                CAPTURE(limit);
+                CAPTURE(run_time.count());
+                world all({{limit}}, run_time);
+                const duration time = limit == 10 ? 20s : 80s;
+                CHECK(all.run_for(time) >=
+                      limit * static_cast<std::uint64_t>(time / run_time) * 9 / 10);
+                CHECK(all.greatest_overlap() == limit);
+                CHECK(all.has_served_all());
+            }
+        }
+    }
+
+    TEST_CASE("a shared limit holds through kills, restarts and dead nodes") {
+        for (std::uint32_t seed = 1; seed <= 6; ++seed) {
+            CAPTURE(seed);
+            const std::uint64_t limit = 1 + seed % 3;
+            world all({{limit}}, seed % 2 == 0 ? 1s : 17s, seed, 4);
+            all.run_for(1s * seed);
+            for (const auto fault : {&world::replace_busy_worker, &world::restart_broker,
+                                     &world::kill_node, &world::revive_node}) {
+                (all.*fault)();
+                CHECK(all.run_for(fault == &world::kill_node ? 50s : 20s) > 0);
+                CHECK(all.greatest_overlap() == limit);
+            }
+        }
+    }
+
+    TEST_CASE("no window has more starts than the shared rate") {
+        for (const auto& each : {std::pair(30, 60s), {10, 1s}, {37, 1s}, {200, 1s}}) {
+            const int count = each.first;
+            const int window_count = count == 30 ? 2 : 10;
+            CAPTURE(count);
+            world all({permits_for_rate(static_cast<std::uint64_t>(count), each.second)}, 20ms);
+            CHECK(all.run_for(each.second * window_count) >= count * window_count * 9 / 10);
+            all.restart_broker();
+            CHECK(all.run_for(14s) > 0);
+            CHECK(all.most_starts_in(each.second) <= count);
+        }
+    }
+
+    TEST_CASE("both shared limits hold together") {
+        for (const duration run_time : {10ms, 1'000ms}) {
+            world all({{2}, permits_for_rate(5, 1s)}, run_time);
+            CHECK(all.run_for(30s) >= (run_time == 1s ? 50 : 125));
+            CHECK(all.greatest_overlap() <= 2);
+            CHECK(all.most_starts_in(1s) <= 5);
+        }
+    }
+
+    TEST_CASE("fifty waiting workers make three requests a second each, at most") {
+        world all({{1}}, 20min, 1, 51);
+        all.run_for(160s); // until all are overdue
+        const std::uint64_t before = all.request_count();
+        all.run_for(10s);
+        CHECK(all.request_count() - before <= 50 * 3 * 10);
+    }
+
+    TEST_CASE("a permit is not used while the broker is silent") {
+        const time_point now{1h};
+        permit_pool pool({1}, 1);
+        pool.update({.wanted = 1}, now);
+        for (const std::uint64_t answer : {0U, 0U, 0U, 1U}) { // restore, count, hold, count
+            CHECK_FALSE(pool.may_start(now));
+            REQUIRE(pool.next_request(now));
+            pool.on_answer(answer, now);
+        }
+        CHECK(pool.may_start(now));
+        CHECK_FALSE(pool.may_start(now + permit_pool::trust_time));
+        CHECK(pool.room(now + permit_pool::trust_time) == 0);
+    }
+}
+
+} // namespace taskwire::tools::scheduling::shared_simulation

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+"""--shared-jobs, --shared-rate and --shared-limit. ../chaos/shared_limits.py adds broker faults.
+
+Usage: worker_shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+"""
+import time
+
+import worker_support
+from admin_support import AdminCase
+from run_ledger import RunLedger
+from worker_support import until
+
+SUFFIXES = (".shared-jobs", ".shared-jobs.waiting", ".shared-rate", ".shared-rate.waiting", ".shared-rate.starts")
+
+
+class SharedLimits(AdminCase):
+    rungs_ms = (100,)
+
+    def setUp(self):
+        super().setUp()
+        self.ledger = RunLedger(self.folder.name)
+        self.permits = self.queue + ".shared-jobs"
+        for suffix in SUFFIXES:
+            self.addCleanup(self.channel.queue_delete, self.queue + suffix)
+
+    def tasks(self, count):
+        self.produce(*map(str, range(count)))
+
+    def start_gated(self, gate, *options, queue=None):
+        return self.start("--shared-jobs", "1", *options, queue or self.queue, "--shell", gate.shell())
+
+    def permit_count(self):
+        return self.exists(self.permits) and self.channel.queue_declare(
+            self.permits, passive=True).method.consumer_count
+
+    def test_workers_fill_a_shared_limit_and_never_exceed_it(self):
+        gate = self.gate()
+        self.tasks(30)
+        workers = [self.start("-j", "2", "--shared-jobs", "3", "--exit-when-empty", self.queue,
+                              *self.ledger.command(gate.shell() + "; sleep 0.05")) for _ in range(3)]
+        gate.await_begun(3)
+        gate.let_go(30)
+        for each in workers:
+            self.finish(each, expect=0)
+        self.assertEqual((len(self.ledger.runs()), self.ledger.greatest_overlap()), (30, 3))
+
+    def test_a_waiting_worker_holds_no_task_and_succeeds_a_killed_one(self):
+        gate = self.gate()
+        self.tasks(3)
+        holder = self.start_gated(gate)
+        gate.await_begun()
+        self.hear(self.start_gated(gate, "--exit-when-idle", "100ms"), "--shared-jobs of")
+        until(lambda: {(each["waiting_for"], each["not_ready"]) for each in self.status()["workers"]} ==
+              {(None, None), ("--shared-jobs", None)}, "one holder and one waiting worker")
+        self.assertEqual(self.count(), 2)
+        self.end(holder)
+        gate.await_begun()
+
+    def test_a_busy_worker_passes_its_permit_on(self):
+        self.tasks(1000)
+        for _ in range(2):
+            self.start("--shared-jobs", "1", self.queue, *self.ledger.command("sleep 0.1"))
+        until(lambda: len({each.worker for each in self.ledger.runs()}) == 2, "a run of each worker")
+        self.assertEqual(self.ledger.greatest_overlap(), 1)
+
+    def test_queues_share_a_named_limit_and_an_idle_worker_holds_no_permit(self):
+        gate, other = self.gate(), self.queue + "-other"
+        for name in (other, other + ".failed"):
+            self.addCleanup(self.channel.queue_delete, name)
+        self.tasks(1)
+        self.taskwire("producer", "--create", other, "task")
+        self.start_gated(gate)
+        gate.await_begun()
+        self.hear(self.start_gated(gate, "--shared-limit", self.queue, queue=other), "is reached")
+        gate.let_go(2)
+        gate.await_begun()
+        until(lambda: self.permit_count() == 0, "all permits to be free")
+        self.tasks(1)
+        gate.await_begun()
+
+    def test_a_running_task_reclaims_its_permit(self):
+        gate = self.gate()
+        self.tasks(1)
+        holder = self.start_gated(gate)
+        gate.await_begun()
+        self.channel.queue_delete(self.permits)
+        self.hear(holder, "cannot check --shared-jobs")
+        self.hear(holder, "can be checked again")
+        self.assertEqual(self.permit_count(), 1)
+
+    def test_a_worker_that_cannot_check_the_limit_reports_it(self):
+        gate, line = self.gate(), self.permits + ".waiting"
+        self.tasks(2)
+        self.work("--shared-jobs", "1", "--once", self.queue, "true")
+        worker = self.start_gated(gate, "--must-exist")
+        gate.await_begun()
+        self.channel.queue_delete(line)
+        self.assertIn(line, self.hear(worker, "no task starts"))
+        self.tasks(1)
+        gate.let_go()
+        worker_support.until_childless(worker)
+        self.assertEqual(self.count(), 1)
+        self.channel.queue_declare(line, durable=True, arguments={"x-queue-type": "quorum"})
+        gate.await_begun()
+
+    def test_a_foreign_queue_is_left_alone(self):
+        self.tasks(1)
+        self.channel.queue_declare(self.permits, durable=True)
+        self.channel.basic_publish("", self.permits, b"precious")
+        _, err = self.work("--shared-jobs", "1", self.queue, "true", expect=78)
+        self.assertIn("give another --shared-limit", err)
+        self.assertEqual((self.count(), self.count(self.permits)), (1, 1))
+
+    def test_a_shared_rate_counts_the_retries_of_all_workers(self):
+        self.tasks(11)
+        begin = time.time()
+        workers = [self.start("-j", "4", "--shared-rate", "10/s", "--retry", "100ms", "--exit-when-empty", self.queue,
+                              *self.ledger.command("[ $TASK_ATTEMPT = 2 ]")) for _ in range(3)]
+        for each in workers:
+            self.finish(each, expect=0)
+        self.assertEqual(len(self.ledger.starts()), 22)
+        self.assertGreater(self.ledger.starts()[20] - begin, 2)
+
+    def test_a_shared_rate_outlasts_the_worker(self):
+        self.tasks(4)
+        for seconds in (1, 3):  # the worker waits before it exits; the broker keeps a record
+            begin = time.time()
+            for _ in range(2):
+                self.work("--shared-rate", f"1/{seconds}s", "--once", self.queue, *self.ledger.command())
+            self.assertGreater(self.ledger.starts()[-1] - begin, seconds)
+
+    def test_a_deleted_queue_ends_a_worker_that_waits(self):
+        self.tasks(2)
+        self.assertEqual(self.work("--shared-rate", "1/h", "--once", self.queue)[0], b"0\n")
+        worker = self.start("--shared-rate", "1/h", self.queue)
+        self.hear(worker, "--shared-rate of")
+        self.channel.queue_delete(self.queue)
+        self.assertEqual(self.finish(worker, expect=78)[0], b"")
+
+    def test_a_worker_without_the_options_declares_nothing(self):
+        self.tasks(1)
+        self.work("--once", self.queue, "true")
+        self.assertEqual([each for each in SUFFIXES if self.exists(self.queue + each)], [])
+
+    def test_refusals_name_the_remedy(self):
+        for line, remedy in {"--shared-limit api q true": "needs --shared-jobs or --shared-rate",
+                             "--shared-jobs 1 q": "needs a COMMAND",
+                             "--shared-rate 1001/s q": "a --rate instead",
+                             "--shared-rate 1/2d q": "less than 1/d",
+                             "--shared-rate 5 --batch 2 q true": "use --shared-jobs or --rate",
+                             "--shared-jobs 1 --stay-open --prefetch 9 q true": "remove --prefetch",
+                             "--shared-jobs 1 --queue a,b -- true": "--shared-limit NAME",
+                             "--shared-rate 1 --shared-limit amq.x q": "another name",
+                             f"--shared-rate 1 --shared-limit {'x' * 240} q": "a shorter one"}.items():
+            self.assertIn(remedy, self.work(*line.split(), expect=64)[1])
+
+
+if __name__ == "__main__":
+    worker_support.main()
