@@ -56,7 +56,10 @@ class Group:
         self.add_worker()
 
     def await_start_after(self, moment):
-        until(lambda: self.ledger.starts()[-1] > moment, f"a start under {self.name}", lambda: time.sleep(0.5), 180)
+        def tick():
+            assert all(each.poll() is None for each in self.workers.values()), "a worker has exited"
+            time.sleep(0.5)
+        until(lambda: self.ledger.starts()[-1] > moment, f"a start under {self.name}", tick, 180)
         return min(each for each in self.ledger.starts() if each > moment) - moment
 
     def judge_jobs(self, phase, begin):

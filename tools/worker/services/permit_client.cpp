@@ -10,6 +10,7 @@
 #include <asio/detached.hpp>
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -79,7 +80,13 @@ asio::awaitable<void> permit_client::connect() {
     to.on_blocked = {};
     permits_.clear();
     auto token = asio::bind_cancellation_slot(abort_connect_.slot(), asio::use_awaitable);
-    connection_ = co_await connection::connect(strand_, to, token);
+    try {
+        connection_ = co_await asio::co_spawn(strand_, connection::connect(strand_, to), token);
+    } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
+        if (!is_closed_)
+            throw;
+        throw error(failure{errc::cancelled});
+    }
     if (is_closed_)
         close();
     connection_.wait_closed([this](const close_reason& why) {
