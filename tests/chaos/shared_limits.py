@@ -25,7 +25,7 @@ MEASURED_S = 30
 class Group:
     """Workers of one queue, under one limit."""
 
-    def __init__(self, stack, urls, option, limit, run_s, task_count=3000, worker_count=6):
+    def __init__(self, stack, urls, option, limit, run_s, task_count=5000, worker_count=6):
         self.stack, self.urls, self.limit = stack, urls, limit
         self.name = f"{option} {limit}, tasks of {run_s} s"
         self.ledger = RunLedger(stack.enter_context(tempfile.TemporaryDirectory()))

@@ -3,6 +3,7 @@
 
 Usage: worker_shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import signal
 import time
 
 import worker_support
@@ -83,8 +84,12 @@ class SharedLimits(AdminCase):
         self.tasks(1)
         holder = self.start_gated(gate)
         gate.await_begun()
+        holder.send_signal(signal.SIGSTOP)
         self.channel.queue_delete(self.permits)
-        self.hear(holder, "cannot check --shared-jobs")
+        self.channel.queue_declare(self.permits, durable=True)
+        holder.send_signal(signal.SIGCONT)
+        until(lambda: "cannot check --shared-jobs" in self.taskwire("status", "--json", self.queue)[0], "the reason")
+        self.channel.queue_delete(self.permits)
         self.hear(holder, "can be checked again")
         self.assertEqual(self.permit_count(), 1)
 
