@@ -14,6 +14,7 @@ import unittest
 
 import pika
 
+import signals
 import worker_support
 from chaos_support import LONG  # found by worker_support
 from worker_support import Gate, OwnBrokerCase, until, until_childless
@@ -207,7 +208,8 @@ class Leases(LeaseCase):
         lease = self.hear_lease(process)
         process.send_signal(signal.SIGTERM)
         self.hear(process, "waiting for 1 task")
-        self.drain(process, expect=143)
+        signals.send_another(process, signal.SIGTERM)
+        self.finish(process, 143)
         self.assertFalse(self.exists(lease))
         _, properties, body = self.take()
         self.assertEqual((body, properties.message_id), (b"task", "m-1"))

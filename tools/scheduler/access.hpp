@@ -18,6 +18,8 @@ struct queue_access {
     std::size_t consumer_prefetch = 1;
     /// The last consumer stays until the worker ends, even if its next task has to wait.
     bool keeps_consumer = false;
+    /// Except while a task is leased, which can take hours.
+    bool yields_to_lease = false;
     /// The consumer also stays during a drain, until the queue's running tasks have ended.
     bool is_single_active = false;
     bool is_polled = false;
@@ -35,10 +37,11 @@ inline queue_access choose_access(const scheduler_options& options, const queue_
     if (traits.has_single_active_consumer) { // a fetch would bypass the active one
         // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a
         // batch can be running tasks while it has credit.
-        const bool may_pause = traits.is_quorum && !options.fetches_on_demand() && share == 1;
+        const bool may_cancel = !needs_consumer && !options.fetches_on_demand() && share == 1;
         return {.consumer_count = 1,
                 .consumer_prefetch = share,
-                .keeps_consumer = needs_consumer || !may_pause,
+                .keeps_consumer = !may_cancel || !traits.is_quorum,
+                .yields_to_lease = may_cancel && options.rate.interval.count() == 0,
                 .is_single_active = true};
     }
     if (!options.fetches_on_demand() && options.batch_size == 1) {

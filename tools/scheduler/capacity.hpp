@@ -34,6 +34,7 @@ struct capacity {
     bool is_draining = false;
     /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
     bool awaits_backlog = false;
+    bool has_lease = false;
     std::vector<queue_capacity> queues = {};
 };
 

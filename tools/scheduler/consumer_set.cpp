@@ -94,7 +94,7 @@ bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
     const auto is_other = [&own](const consumer_state& each) {
         return &each != &own && each.phase == consumer_phase::subscribed;
     };
-    return of.access.keeps_consumer &&
+    return of.access.keeps_consumer && !(of.access.yields_to_lease && room.has_lease) &&
            std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
 }
 

@@ -76,6 +76,7 @@ void scheduler::measure_room() {
         actions_.wake_at(rate_.grows_at(now_));
     room_.task_limit = task_limit();
     room_.is_draining = drain_.is_on;
+    room_.has_lease = has_leases() && !leases_.tasks().empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
         const queue_state& of = queues_[queue];
         const std::size_t running = slots_.busy_count(queue);

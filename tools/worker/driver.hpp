@@ -42,6 +42,8 @@ class driver {
         std::function<void(std::size_t)> on_available;
         std::function<void(std::size_t, const error&)> on_consumer_failed;
         std::function<void(std::size_t, const error&)> on_fetch_failed;
+        /// A lease cancels its task's consumer, if the queue's traits allow that.
+        std::function<asio::awaitable<void>(std::size_t)> complete_traits;
     };
 
     /// The main connection need not be open yet.
@@ -119,6 +121,10 @@ class driver {
     void execute(const scheduling::action::lease& request);
     void execute(const scheduling::action::delete_lease& request);
     void execute(const scheduling::task_event& event) const { on_event_(event); }
+    asio::awaitable<scheduling::lease_answer> lease_step(scheduling::action::lease request,
+                                                         std::size_t queue,
+                                                         std::shared_ptr<const delivery> task,
+                                                         std::string id);
     /// Runs a coroutine, and passes its result to `then`.
     template <class Result, class Function>
     void spawn(asio::awaitable<Result> work, Function then);

@@ -112,10 +112,20 @@ void driver::execute(const action::publish& request) {
 
 void driver::execute(const action::lease& request) {
     const held_delivery& task = held_.at(request.task);
-    spawn(queues_[task.from.queue].leases.execute(request, task.message, task.id),
+    spawn(lease_step(request, task.from.queue, task.message, task.id),
           [this, lease = request.lease](const scheduling::lease_answer& answer) {
               call(&scheduler::on_lease_answer, lease, answer);
           });
+}
+
+asio::awaitable<scheduling::lease_answer> driver::lease_step(action::lease request,
+                                                             std::size_t queue,
+                                                             std::shared_ptr<const delivery> task,
+                                                             std::string id) {
+    if (request.operation == action::lease_operation::declare && queues_.size() == 1)
+        co_await report_.complete_traits(queue);
+    scheduling::lease_answer answer = co_await queues_[queue].leases.execute(request, task, id);
+    co_return answer;
 }
 
 void driver::execute(const action::delete_lease& request) {

@@ -33,6 +33,7 @@ driver::handlers worker::make_handlers() {
         .on_consumer_failed = std::bind_front(&worker::on_consumer_failed, this),
         .on_fetch_failed = [this](std::size_t queue,
                                   const error& why) { supervisor_.on_fetch_failed(queue, why); },
+        .complete_traits = [this](std::size_t queue) { return supervisor_.complete_traits(queue); },
     };
 }
 
