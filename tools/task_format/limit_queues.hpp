@@ -1,6 +1,6 @@
 #pragma once
 
-#include <task_format/queue_plan.hpp>
+#include <task_format/format.hpp>
 
 #include <chrono>
 #include <cstdint>

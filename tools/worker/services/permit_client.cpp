@@ -3,7 +3,7 @@
 #include <broker/queue_stats.hpp>
 #include <broker/side_channel.hpp>
 #include <io/escalate.hpp>
-#include <task_format/message_id.hpp>
+#include <task_format/format.hpp>
 
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
