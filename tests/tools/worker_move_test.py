@@ -72,13 +72,20 @@ class Move(AdminCase):
             self.assertIn(said, self.taskwire("move", self.queue, self.target, expect=75)[1])
             self.until_count(30)
 
-    def test_it_does_not_outrun_consumers_that_could_hide_a_limit(self):
+    def test_a_cautious_move_does_not_outrun_consumers_that_could_hide_a_limit(self):
         self.given(*[b"task"] * 30)
         self.channel.queue_declare(self.target, durable=True)
         self.consume_one()
-        self.assertIn("--unchecked", self.taskwire("move", self.queue, self.target, expect=75)[1])
+        self.assertIn("no task is lost", self.taskwire("move", "--cautious", self.queue, self.target, expect=75)[1])
         self.until_count(28)
         self.assertIn("28 moved", self.taskwire("move", "--unchecked", self.queue, self.target)[1])
+
+    def test_a_busy_target_gets_all_tasks_with_a_warning(self):
+        self.given(*[b"task"] * 30)
+        self.channel.queue_declare(self.target, durable=True)
+        self.consume_one()
+        self.assertIn("cannot know whether", self.taskwire("move", "-q", self.queue, self.target)[1])
+        self.until_count(29, self.target)
 
     def test_one_connection_without_the_configure_permission_is_enough(self):
         self.produce(*"abc")

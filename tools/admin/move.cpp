@@ -24,7 +24,7 @@ struct move_options {
     shared_options target; // only its URL
     status::reader_options reader;
     std::optional<std::uint64_t> count;
-    bool is_unchecked = false;
+    target_checks checks;
 
     bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
 };
@@ -58,8 +58,10 @@ command_table table_of(move_options& out) {
     std::vector<option> options = with_reader_options(
         {{"-n,--limit", takes::number(out.count), "Move at most N tasks"},
          {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
-         {"--unchecked", takes::nothing(out.is_unchecked),
+         {"--unchecked", takes::nothing(out.checks.are_skipped),
           "Assume that TO has no limit that drops tasks"},
+         {"--cautious", takes::nothing(out.checks.stops_in_doubt),
+          "Stop instead of warning if TO could drop tasks unnoticed"},
          {"--to-url", takes::texts("URL", out.target.urls),
           "Destination broker (default: the same as --url)",
           "Options such as --cacert apply only to FROM. Use the URL's parameters for TO."},
@@ -292,7 +294,7 @@ int run_move(const invocation& call) {
                        options.has_target_broker()
                            ? resolve(options.target, call.command, "--to-url")
                            : run.broker(),
-                       to, options.is_unchecked);
+                       to, options.checks);
     mover tasks(run, options, from, target);
     return run.run(tasks.move(), [&] { target.close(); });
 }

@@ -18,6 +18,7 @@ namespace taskwire::tools::admin {
 namespace {
 
 constexpr std::uint32_t group_size_max = 100;
+constexpr std::uint32_t unlimited_group = std::numeric_limits<std::uint32_t>::max();
 constexpr std::uint64_t slow_single_count = 500;
 constexpr std::chrono::milliseconds room_pause{20};
 /// For the whole move, because the source's workers cannot see the tasks that it holds meanwhile.
@@ -35,13 +36,14 @@ connect_options with_alarm_reports(connect_options to, reporter& log) {
 
 } // namespace
 
-move_target::move_target(session& run, connect_options to, std::string queue, bool is_unchecked)
+move_target::move_target(session& run, connect_options to, std::string queue, target_checks checks)
     : session_(run),
       queue_(std::move(queue)),
       context_(make_advice_context(run.log().tool(), to, queue_)),
       by_(run.executor(), to),
       outlet_(run.executor(), with_alarm_reports(std::move(to), run.log())),
-      is_unchecked_(is_unchecked) {}
+      is_unchecked_(checks.are_skipped && !checks.stops_in_doubt),
+      stops_in_doubt_(checks.stops_in_doubt) {}
 
 asio::awaitable<void> move_target::open(client on, std::optional<queue_type> new_type) {
     if (!on) {
@@ -109,15 +111,17 @@ std::uint32_t move_target::room() const {
 
 asio::awaitable<std::uint32_t> move_target::start_group() {
     if (is_unchecked_)
-        co_return std::numeric_limits<std::uint32_t>::max();
+        co_return unlimited_group;
     if (!may_count_)
-        co_return 0;
+        co_return accept_doubt() ? unlimited_group : 0;
     wake_up pause(session_.executor());
     length_ = co_await read_length();
     for (; room() == 0 && has_readers_ && waited_ < room_wait_max; waited_ += room_pause) {
         co_await pause.wait_for(room_pause);
         length_ = co_await read_length();
     }
+    if (room() == 0 && !limit_ && accept_doubt())
+        co_return unlimited_group;
     is_group_safe_ = rejects_when_full_ || limit_ || has_readers_;
     if (room() == 1 && !limit_ && ++single_count_ == slow_single_count)
         session_.log().info(fmt::format("moving one task at a time, in case '{}' has a length "
@@ -126,18 +130,31 @@ asio::awaitable<std::uint32_t> move_target::start_group() {
     co_return room();
 }
 
+std::string move_target::describe_doubt() const {
+    return fmt::format("cannot know whether '{}' drops tasks, because {}", queue_,
+                       may_count_ ? "its consumers would hide a length limit"
+                                  : "the user may not count them");
+}
+
+/// Most queues have no limit, and scripts rely on moving tasks into a busy one.
+bool move_target::accept_doubt() {
+    if (stops_in_doubt_)
+        return false;
+    session_.log().important_warning(describe_doubt() +
+                                     "; moving them anyway (--cautious would stop here)");
+    is_unchecked_ = true;
+    return true;
+}
+
 advice move_target::explain_lack_of_room() const {
     if (limit_)
         return {fmt::format("'{}' has reached its length limit of {}, and would drop its oldest "
                             "tasks; no task is lost",
                             queue_, *limit_),
                 "run the command again when it has room", exit_code::temporary};
-    return {fmt::format(
-                "cannot know whether '{}' would drop further tasks, because {}; no task is lost",
-                queue_,
-                may_count_ ? "its consumers hide a length limit" : "the user may not count them"),
-            fmt::format("{} --unchecked if it has no length limit or rejects tasks when it is full",
-                        may_count_ ? "stop its consumers, or add" : "add"),
+    return {describe_doubt() + "; no task is lost",
+            fmt::format("{} --cautious if it has no length limit or rejects tasks when it is full",
+                        may_count_ ? "stop its consumers, or remove" : "remove"),
             exit_code::temporary};
 }
 
@@ -156,7 +173,7 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
             break;
         co_await pause.wait_for(length_pause);
     }
-    if (has_readers_ && is_group_safe_)
+    if (has_readers_ && (is_group_safe_ || accept_doubt()))
         co_return std::nullopt;
     const std::string kept =
         fmt::format("the source queue keeps the last {}, which may now be in both queues",

@@ -8,6 +8,11 @@
 
 namespace taskwire::tools::admin {
 
+struct target_checks {
+    bool are_skipped = false;
+    bool stops_in_doubt = false; // takes precedence
+};
+
 /// The queue that `move` fills. A full queue can confirm a task and drop its oldest one. So tasks
 /// go in groups, whose size depends on what is known:
 ///
@@ -15,12 +20,14 @@ namespace taskwire::tools::admin {
 /// - A queue that is declared with a length limit is filled up to that limit.
 /// - Any other queue may have a limit from a policy, which only its length reveals. Without readers
 ///   it gets single tasks, and must grow by each. With readers its growth proves nothing, so it
-///   never gets longer than it has been.
+///   is safe only up to the length that it has had.
+///
+/// If it cannot know that the next task is safe, it warns and goes on, unless it `stops_in_doubt`.
 ///
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error.
 class move_target {
   public:
-    move_target(session& run, connect_options to, std::string queue, bool is_unchecked);
+    move_target(session& run, connect_options to, std::string queue, target_checks checks);
 
     /// Checks that the queue exists, or creates it if there is a `new_type`. `on` is a client of
     /// the target's broker, or null.
@@ -41,6 +48,9 @@ class move_target {
     asio::awaitable<void> look_for_workers();
     asio::awaitable<void> inspect(client on);
     std::uint32_t room() const;
+    /// Warns and ends the checks. Returns false if it must stop instead.
+    bool accept_doubt();
+    std::string describe_doubt() const;
 
     session& session_;
     std::string queue_;
@@ -58,6 +68,7 @@ class move_target {
     bool is_group_safe_ = false; // also if readers take some of it
     bool may_count_ = true;
     bool is_unchecked_;
+    bool stops_in_doubt_;
 };
 
 } // namespace taskwire::tools::admin
