@@ -6,6 +6,7 @@
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
 
+#include <algorithm>
 #include <exception>
 #include <utility>
 
@@ -27,24 +28,28 @@ carrier::carrier(const strand& executor, const connect_options& to)
 }
 
 /// Who asks comes first: copies would never leave it a gap.
-asio::awaitable<carrier::turn> carrier::take_turn(bool alone) {
-    asking_count_ += alone ? 1 : 0;
-    while (is_alone_ || (alone ? publishing_count_ : asking_count_) > 0)
+asio::awaitable<carrier::turn> carrier::take_turn() {
+    ++asking_count_;
+    while (is_alone_ || publishing_count_ > 0)
         co_await changed_.wait();
-    is_alone_ = alone;
-    publishing_count_ += alone ? 0 : 1;
-    co_return turn(*this, alone);
+    is_alone_ = true;
+    co_return turn(*this, true);
 }
 
 /// The broker's "no" to a question closes the channel, so none may come between opening and use.
-asio::awaitable<carrier::turn> carrier::take_turn_to_publish() {
-    {
-        turn shared = co_await take_turn(false);
-        if (is_open())
-            co_return shared;
+asio::awaitable<carrier::turn> carrier::take_turn_to_publish(std::size_t size) {
+    for (const std::uint64_t place = arrival_count_++; served_count_ != place;)
+        co_await changed_.wait();
+    while (is_alone_ || asking_count_ > 0 ||
+           (publishing_count_ > 0 && (is_proving_size_ || size > proven_size_ || !is_open())))
+        co_await changed_.wait();
+    if (++served_count_ != arrival_count_)
+        changed_.now();
+    is_proving_size_ = size > proven_size_;
+    if (!is_open()) {
+        const turn alone = co_await take_turn();
+        co_await open_if_closed();
     }
-    const turn alone = co_await take_turn(true);
-    co_await open_if_closed();
     ++publishing_count_;
     co_return turn(*this, false);
 }
@@ -53,7 +58,8 @@ void carrier::end_turn(bool was_alone) {
     --(was_alone ? asking_count_ : publishing_count_);
     is_alone_ = false;
     used_at_ = std::chrono::steady_clock::now();
-    changed_.now();
+    if (was_alone || publishing_count_ == 0)
+        changed_.now();
 }
 
 asio::awaitable<void> carrier::connect_if_closed() {
@@ -143,11 +149,13 @@ asio::awaitable<publish_outcome> carrier::publish(std::string_view queue, const 
 asio::awaitable<publish_outcome> carrier::publish(std::string_view queue,
                                                   spec::basic::properties properties,
                                                   std::string_view body) {
-    const turn shared = co_await take_turn_to_publish();
+    const turn shared = co_await take_turn_to_publish(body.size());
     const publisher on = publisher_;
     const std::uint64_t used = generation_;
     const spec::basic::publish method = to_queue(queue);
     auto outcome = co_await on.publish(method, properties, body);
+    if (outcome.confirmed() || outcome.what() == publish_outcome::kind::returned)
+        proven_size_ = std::max(proven_size_, body.size());
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
                                (outcome.what() == publish_outcome::kind::refused &&
                                 outcome.code() != errc::header_exceeds_frame_max);
@@ -174,7 +182,7 @@ asio::awaitable<void> carrier::drain() {
 
 asio::awaitable<got> carrier::get(std::string_view queue,
                                   std::function<bool(const delivery&)> takes) {
-    const turn alone = co_await take_turn(true);
+    const turn alone = co_await take_turn();
     co_await open_if_closed();
     try {
         const spec::basic::get question{.queue = queue};
@@ -196,7 +204,7 @@ asio::awaitable<got> carrier::get(std::string_view queue,
 }
 
 asio::awaitable<broker_version> carrier::version() {
-    const turn alone = co_await take_turn(true);
+    const turn alone = co_await take_turn();
     co_await open_if_closed();
     co_return version_;
 }

@@ -26,7 +26,9 @@ namespace taskwire::tools {
 /// is needed, and again after a loss.
 ///
 /// A request that the broker refuses closes the channel. So no copy is on its way meanwhile: nobody
-/// would learn whether the broker has it.
+/// would learn whether the broker has it. The same goes for a message that may exceed the broker's
+/// max_message_size, because it is larger than all before it.
+///
 /// *Lifetimes*: it must outlive its coroutines.
 /// *Thread safety*: none; everything on the strand.
 /// *Errors*: throws taskwire::error if the broker cannot be reached, or refuses a request.
@@ -57,7 +59,7 @@ class carrier {
 
     template <class Method>
     asio::awaitable<reply<Method>> request(Method method) {
-        const turn alone = co_await take_turn(true);
+        const turn alone = co_await take_turn();
         co_await open_if_closed();
         try {
             auto answer = co_await publisher_.request(method);
@@ -126,8 +128,8 @@ class carrier {
         bool is_blocked = false;
     };
 
-    asio::awaitable<turn> take_turn(bool alone);
-    asio::awaitable<turn> take_turn_to_publish();
+    asio::awaitable<turn> take_turn();
+    asio::awaitable<turn> take_turn_to_publish(std::size_t size);
     void end_turn(bool was_alone);
     bool is_connected() const { return connection_ && !state_->is_lost; }
     bool is_open() const { return publisher_ && !publisher_state_->is_lost; }
@@ -155,10 +157,14 @@ class carrier {
     alarm_clock idle_timer_;
 
     wake_up changed_;
-    std::uint64_t generation_ = 0; // of the channel
+    std::uint64_t generation_ = 0;    // of the channel
+    std::size_t proven_size_ = 4096;  // no broker has a lower limit in practice
+    std::uint64_t arrival_count_ = 0; // of messages, which get their turns in order
+    std::uint64_t served_count_ = 0;
     std::size_t publishing_count_ = 0;
     std::size_t asking_count_ = 0; // those that want the channel alone
     bool is_alone_ = false;        // one of them has it
+    bool is_proving_size_ = false; // of the last message
     bool is_connecting_ = false;
     bool lacks_channel_ = false;
     bool has_ended_ = false;
