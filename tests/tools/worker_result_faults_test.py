@@ -56,6 +56,13 @@ class Faults(ResultCase):
         self.work("--then", target, "--once", self.queue, "--shell", f"cat; ({gate.shell()}) >/dev/null &")
         self.assertEqual(self.bodies(target), ["b"])
 
+    def test_what_a_handler_prints_when_it_starts_is_no_result(self):
+        target = self.other_queue("next")
+        self.publish(b"a", b"b")
+        out, _ = self.work("--stay-open", "--then", target, "--max-tasks", "2", self.queue, "--shell",
+                           'sleep 0.3; echo loaded; while read -r t body; do echo $body; echo task-done $t 0; done')
+        self.assertEqual((out, self.bodies(target)), (b"loaded\n", ["a", "b"]))
+
     def test_the_timeout_also_limits_a_stalled_reader(self):
         self.start("--reply", self.queue, "head", "-c", "{}", "/dev/zero")
         producer, _ = self.start_producer("--wait-timeout", "2s", "1000000")
@@ -111,6 +118,13 @@ class SmallBroker(ResultCase, OwnBrokerCase):
         out, err = self.wait("20000", *["1"] * 50, expect=1)
         self.assertEqual(len(out), 50)
         self.assertIn("task 1 failed: unfit as a result: the broker refused the reply", err)
+
+    def test_a_chained_task_that_is_too_large_duplicates_no_other(self):
+        target = self.other_queue("next")
+        self.publish(*(b"%d" % each for each in range(30)))
+        self.work("--then", target, "-j16", "--max-tasks", "30", self.queue, "--shell",
+                  'n=$(cat); case $n in *[05]) printf %20000d 1 ;; *) seq -f $n.%g 20 ;; esac', expect=1)
+        self.assertCountEqual(self.bodies(target), [f"{n}.{m}" for n in range(30) if n % 5 for m in range(1, 21)])
 
     def test_results_survive_a_restart_of_the_broker(self):
         producer, _ = self.start_producer("-k", "a", "b")

@@ -124,9 +124,10 @@ void child::process::read_on() {
 }
 
 /// The end of the stream is left for await_output() to find.
-void child::process::drain_stderr() {
-    if (err_.is_open())
-        err_.drain(sink_of(err_));
+void child::process::drain(output_stream which) {
+    output_pipe& pipe = which == output_stream::standard_output ? out_ : err_;
+    if (pipe.is_open())
+        pipe.drain(sink_of(pipe));
 }
 
 output_pipe::sink child::process::sink_of(const output_pipe& pipe) {
@@ -180,9 +181,9 @@ void child::read_on() {
         process_->read_on();
 }
 
-void child::drain_stderr() {
+void child::drain(output_stream which) {
     if (process_)
-        process_->drain_stderr();
+        process_->drain(which);
 }
 
 void child::terminate() {

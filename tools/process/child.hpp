@@ -113,8 +113,8 @@ class child {
     /// Asks may_read again.
     void read_on();
 
-    /// Passes all that the child has written to stderr to the sink, whatever may_read says.
-    void drain_stderr();
+    /// Passes all that the child has written to that stream to the sink, whatever may_read says.
+    void drain(output_stream which);
 
     /// Sends TERM to the session, and KILL after kill_after.
     void terminate();

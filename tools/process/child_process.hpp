@@ -43,7 +43,7 @@ class child::process {
     void abandon();
     void terminate();
     void read_on();
-    void drain_stderr();
+    void drain(output_stream which);
     bool running() const { return stage_ != stage::finished; }
     pid_t pid() const { return pid_; }
     /// Returns false if a process of the session belongs to another user.

@@ -40,7 +40,23 @@ std::uint64_t proc_field(const std::string& text, std::string_view name, int bas
     return at == std::string::npos ? 0 : std::strtoull(&text[at + label.size()], nullptr, base);
 }
 
-enum class thread_state { active, blocked, reads_pipe };
+enum class thread_state { active, blocked, may_poll_pipe, reads_pipe };
+
+/// The descriptors of poll() and select() are in the process's memory, but /proc lists those of
+/// epoll.
+bool may_poll(long call, const std::string& first_descriptor_info, const std::string& pipe) {
+    bool is_poll = call == SYS_ppoll || call == SYS_pselect6;
+    bool is_epoll = call == SYS_epoll_pwait;
+#ifdef SYS_poll
+    is_poll = is_poll || call == SYS_poll || call == SYS_select;
+    is_epoll = is_epoll || call == SYS_epoll_wait;
+#endif
+    const std::uint64_t inode = std::strtoull(&pipe[pipe.find('[') + 1], nullptr, 10);
+    return is_poll ||
+           (is_epoll &&
+            read_proc_file(first_descriptor_info).find(fmt::format(" ino:{:x} ", inode)) !=
+                std::string::npos);
+}
 
 /// Source: proc(5), /proc/pid/syscall: "running", or the number and the arguments of the call.
 thread_state state_of(const std::string& thread_path, const std::string& pipe) {
@@ -49,7 +65,9 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
     std::array<std::uint64_t, 4> arguments{};
     if (!(fields >> call >> std::hex >> arguments[0] >> arguments[1] >> arguments[2] >>
           arguments[3]))
-        return thread_state::active;
+        return fields.view().empty() ? thread_state::may_poll_pipe : thread_state::active;
+    if (may_poll(call, fmt::format("{}/fdinfo/{}", thread_path, arguments[0]), pipe))
+        return thread_state::may_poll_pipe;
     if (call == SYS_read || call == SYS_readv || call == SYS_splice) {
         const std::string file = file_behind(fmt::format("{}/fd/{}", thread_path, arguments[0]));
         if (file == pipe)
@@ -65,6 +83,7 @@ thread_state state_of(const std::string& thread_path, const std::string& pipe) {
 struct tree_snapshot {
     pid_t reader = 0;
     bool is_active = false;
+    bool may_poll = false;                       // also if a thread hides its system call
     std::map<pid_t, std::uint64_t> sleep_counts; // by thread
 
     bool operator==(const tree_snapshot&) const = default;
@@ -87,7 +106,9 @@ tree_snapshot snapshot_of(pid_t root, const std::string& pipe) {
             const std::string status = read_proc_file(each->path() / "status");
             const bool has_alarm = (proc_field(status, "SigCgt", 16) & (1U << (SIGALRM - 1U))) != 0;
             result.reader = state == thread_state::reads_pipe ? process : result.reader;
-            result.is_active = result.is_active || state == thread_state::active || has_alarm;
+            result.may_poll = result.may_poll || state == thread_state::may_poll_pipe;
+            result.is_active =
+                result.is_active || result.may_poll || state == thread_state::active || has_alarm;
             result.sleep_counts[thread] = proc_field(status, "voluntary_ctxt_switches");
             if (const auto children = children_of(thread))
                 pending.insert(pending.end(), children->begin(), children->end());
@@ -123,6 +144,14 @@ std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe) {
     const bool is_deadlocked = !seen.is_active && seen == snapshot_of(session, pipe_name);
     const std::string name = read_proc_file(fmt::format("/proc/{}/comm", seen.reader));
     return pipe_reader{name.substr(0, name.find('\n')), seen.reader == session, is_deadlocked};
+}
+
+bool may_await_pipe(pid_t session, int pipe) {
+    const std::string pipe_name = file_behind(fmt::format("/proc/self/fd/{}", pipe));
+    if (pipe_name.empty() || !children_of(session))
+        return true;
+    const tree_snapshot seen = snapshot_of(session, pipe_name);
+    return seen.reader != 0 || seen.may_poll;
 }
 
 std::uint64_t resident_size_of(pid_t session) {

@@ -22,6 +22,9 @@ struct pipe_reader {
 /// does not see a process that waits in poll() or epoll_wait().
 std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe);
 
+/// False only if it is certain that no process waits for data in the pipe at this moment.
+bool may_await_pipe(pid_t session, int pipe);
+
 /// The sum of the resident set sizes, in bytes.
 std::uint64_t resident_size_of(pid_t session);
 

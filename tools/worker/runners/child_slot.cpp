@@ -31,6 +31,8 @@ constexpr std::chrono::milliseconds size_check_interval{10};
 constexpr int size_check_cost_factor = 20;
 /// Checks in a row, over some seconds, that find a child reading stdin although it may be working.
 constexpr unsigned suspicious_reading_count = 4;
+/// A child that is never seen waiting for input gets its first request after this long.
+constexpr std::chrono::milliseconds first_request_delay_max{10'000};
 constexpr std::size_t kept_request_size_max = std::size_t{1} << 20U;
 
 scheduling::child_limits limits_of(const worker_options& options) {
@@ -137,6 +139,7 @@ void child_slot::execute_actions() {
 }
 
 void child_slot::execute(child_action::spawn /*request*/) {
+    spawned_at_ = clock::now();
     child_ = child::start(context_.executor, make_spec(),
                           [this](const child_result& result) { on_child_end(result); });
 }
@@ -173,9 +176,25 @@ child_spec child_slot::make_spec() {
     return spec;
 }
 
+bool child_slot::is_still_starting() {
+    const auto timeout = context_.options.start_timeout;
+    const auto delay_max = timeout.count() > 0 ? std::min(timeout / 2, first_request_delay_max)
+                                               : first_request_delay_max;
+    return clock::now() < spawned_at_ + delay_max &&
+           !may_await_pipe(child_.pid(), input_.descriptor());
+}
+
+/// What a child prints when it starts is no result. Nothing tells it from the output of a request
+/// that was already waiting, so the first request is held back until the child asks for it.
 void child_slot::execute(child_action::send_request /*request*/) {
     if (!run_)
         return;
+    if (!supervisor_.has_answered() && output_capture::is_needed(context_.options, *run_->task)) {
+        run_->is_sent = false;
+        if (is_still_starting())
+            return; // each check_request tries again
+        child_.drain(output_stream::standard_output);
+    }
     end_output();
     stderr_tail_.take();
     const std::string ticket = make_ticket(shared_.random);
@@ -194,9 +213,11 @@ void child_slot::execute(child_action::send_request /*request*/) {
 
 void child_slot::execute(child_action::check_request /*request*/) {
     using enum scheduling::request_state;
+    if (run_ && !run_->is_sent)
+        execute(child_action::send_request{});
     const bool has_reader = input_.has_reader(); // first, because a child may read and then close
     call(&child_supervisor::on_request_checked,
-         input_.is_request_read() ? read : (has_reader ? unread : refused));
+         is_request_read() ? read : (has_reader ? unread : refused));
 }
 
 /// While stdout is paused, the answer may be waiting in its pipe. An orphan may be working for any
@@ -246,14 +267,16 @@ void child_slot::execute(child_action::terminate request) {
 // --- what the child does
 
 void child_slot::on_stdout(const answer_scanner::result& scanned) {
-    if (run_ && run_->is_sent && run_->captured) {
+    if (run_ && run_->is_sent && run_->captured &&
+        (supervisor_.has_answered() || input_.descriptor() < 0 || is_request_read())) {
         if (!run_->captured->take(scanned.output))
             return call(&child_supervisor::abort_run);
     } else if (!scanned.output.empty()) {
         output().take(output_stream::standard_output, scanned.output);
     }
     if (scanned.answer && run_) {
-        child_.drain_stderr(); // what it wrote before the answer belongs to this run
+        // What it wrote before the answer belongs to this run.
+        child_.drain(output_stream::standard_error);
         run_->answer = scanned.answer;
         if (is_too_large())
             call(&child_supervisor::recycle);
@@ -284,7 +307,7 @@ void child_slot::on_child_end(const child_result& result) {
     child_end_ = result;
     child_ = {};               // it owns the result
     on_stdout(scanner_.end()); // unless a background process keeps stdout open, it has ended
-    const bool has_read_request = input_.is_request_read();
+    const bool has_read_request = is_request_read();
     input_.close();
     is_stdout_paused_ = false;
     const bool has_exited = child_end_.how == ending::exited;

@@ -82,6 +82,8 @@ class child_slot {
     void execute(const scheduling::child_action::fail_start& request);
 
     child_spec make_spec();
+    bool is_still_starting();
+    bool is_request_read() { return run_ && run_->is_sent && input_.is_request_read(); }
     void on_stdout(const answer_scanner::result& scanned);
     void on_child_end(const child_result& result);
     bool is_too_large();
@@ -107,6 +109,7 @@ class child_slot {
     std::shared_ptr<task_output> output_; // opened by its first byte, because most runs have none
     output_tail stderr_tail_;             // since the last request
     std::string request_;                 // kept for its capacity
+    clock::time_point spawned_at_ = {};
     clock::time_point size_check_at_ = {};
     bool is_stdout_paused_ = false;
     bool is_executing_ = false;
