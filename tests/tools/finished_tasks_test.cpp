@@ -42,6 +42,16 @@ TEST_SUITE("finished tasks") {
         CHECK(tasks.take(task_of("a"), start));
     }
 
+    TEST_CASE("tasks with the same id differ by where their replies go") {
+        const auto identity = [](std::string_view correlation_id, std::string_view reply_to) {
+            return worker::identify(delivered_with(
+                {.correlation_id = correlation_id, .reply_to = reply_to, .message_id = "m-1"}));
+        };
+        CHECK(identity("1", "a") == identity("1", "a"));
+        CHECK(identity("1", "a") != identity("2", "a"));
+        CHECK(identity("1", "a") != identity("1", "b"));
+    }
+
     TEST_CASE("the next attempt is not done yet") {
         const auto attempt = [](std::int32_t failed) {
             return worker::identify(delivered({{"task-attempt", failed}}, true));

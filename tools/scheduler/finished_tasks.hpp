@@ -16,8 +16,9 @@ struct task_identity {
     std::optional<std::uint64_t> timestamp_s = {};
     std::size_t body_size = 0;
     std::size_t body_hash = 0;
-    std::uint64_t attempt = 1; // the next attempt comes as a copy, which is not done yet
-    std::size_t queue = 0;     // an exchange may give the same message to several
+    std::uint64_t attempt = 1;  // the next attempt comes as a copy, which is not done yet
+    std::size_t queue = 0;      // an exchange may give the same message to several
+    std::size_t reply_hash = 0; // of reply_to and correlation_id: each caller awaits its own reply
     friend bool operator==(const task_identity&, const task_identity&) = default;
 
     /// Without an id a task cannot be recognized: others may have the same body.

@@ -20,8 +20,14 @@ std::optional<std::string> owned_text(const std::optional<Text>& text) {
 
 scheduling::task_identity identify(const delivery& task) {
     const auto properties = task.properties();
-    return {std::string(message_id_of(properties).value_or("")), properties.timestamp,
-            task.body().size(), std::hash<std::string_view>{}(task.body()), attempt_of(properties)};
+    const std::hash<std::string_view> hash;
+    return {.id = std::string(message_id_of(properties).value_or("")),
+            .timestamp_s = properties.timestamp,
+            .body_size = task.body().size(),
+            .body_hash = hash(task.body()),
+            .attempt = attempt_of(properties),
+            .reply_hash = hash(properties.reply_to.value_or("")) ^
+                          (hash(properties.correlation_id.value_or("")) << 1U)};
 }
 
 scheduling::task_facts facts_of(const delivery& task, const std::string& id,
