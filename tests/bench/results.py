@@ -4,6 +4,7 @@
 parallel  2,000 short commands beside GNU parallel, in interleaved rounds
 latency   one task with --wait beside a plain publish
 rows      time and memory for many CSV rows, also with the first result delayed under --keep-order
+large     memory for results of 1 MB, whose reader is slow
 """
 
 import argparse
@@ -38,6 +39,10 @@ def busy_s():
     return (sum(ticks) - ticks[3] - ticks[4]) / os.sysconf("SC_CLK_TCK")
 
 
+def peak_mb(process):
+    return int(pathlib.Path(f"/proc/{process.pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1000
+
+
 class Contest:
     def __init__(self, taskwire, broker, scratch):
         self.taskwire, self.scratch = taskwire, scratch
@@ -60,7 +65,7 @@ class Contest:
         with subprocess.Popen([self.taskwire, "worker", "-q", "--reply", queue, *arguments], env=self.env,
                               stdout=subprocess.DEVNULL) as process:
             try:
-                yield
+                yield process
             finally:
                 process.terminate()
 
@@ -99,14 +104,27 @@ class Contest:
                                     ("--wait -k, first row last", ["--wait", "-k"], count - 1000)):
             ledger.write_text("")
             with self.worker("rows", "classic", "--stay-open", "-j", "32", "--prefetch", "256", "python3", "-Sc",
-                             HANDLER, ledger, str(held)):
+                             HANDLER, ledger, str(held)) as worker:
                 wall_s, _, output = self.timed(["time", "-o", peak, "-f", "%M %U %S",
                                                 *self.producer("--csv", *options, "rows")], table)
+                worker_mb = peak_mb(worker)
             expected = expected or output
             assert output == expected, "the output differs"
             size_kb, user_s, system_s = map(float, peak.read_text().split())
             print(f"{count} rows, {name}: {wall_s:.1f} s; the producer: {user_s + system_s:.1f} s of CPU, "
-                  f"{size_kb / 1000:.0f} MB; {len(output) / 1e6:.0f} MB of output", flush=True)
+                  f"{size_kb / 1000:.0f} MB; the worker: {worker_mb:.0f} MB; {len(output) / 1e6:.0f} MB of output",
+                  flush=True)
+
+    def large(self, count):
+        handler = "while read -r ticket body; do head -c 999999 /dev/zero; echo; echo task-done $ticket 0; done"
+        with self.worker("large", "classic", "--stay-open", "-j", "2", "--prefetch", "256", "sh", "-c", handler) \
+                as worker, subprocess.Popen(self.producer("--wait", "-k", "large", *"x" * count), env=self.env,
+                                            stdout=subprocess.PIPE) as producer:
+            for _ in range(count - 1):
+                assert len(producer.stdout.read(1_000_000)) == 1_000_000, "a result is missing"
+                time.sleep(0.03)
+            print(f"{count} results: the producer: {peak_mb(producer):.0f} MB; the worker: {peak_mb(worker):.0f} MB")
+            producer.stdout.read()
 
 
 def interleave(runs, round_count):
@@ -117,7 +135,7 @@ def interleave(runs, round_count):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("taskwire", help="the program")
-    parser.add_argument("parts", nargs="+", choices=["parallel", "latency", "rows"])
+    parser.add_argument("parts", nargs="+", choices=["parallel", "latency", "rows", "large"])
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--rows", type=int, nargs="+", default=[100_000, 1_000_000])
     options = parser.parse_args()
@@ -125,7 +143,7 @@ def main():
     with tempfile.TemporaryDirectory() as scratch, rabbitmq.Broker(measuring.Bench(scratch, sink_core=cores)) as broker:
         contest = Contest(options.taskwire, broker, pathlib.Path(scratch))
         for part in options.parts:
-            for argument in options.rows if part == "rows" else [options.rounds]:
+            for argument in {"rows": options.rows, "large": [100, 1_000]}.get(part, [options.rounds]):
                 getattr(contest, part)(argument)
 
 

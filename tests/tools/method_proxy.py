@@ -5,7 +5,7 @@ import struct
 import threading
 import urllib.parse
 
-from scripted_broker import ACK, CHANNEL_CLOSE, method
+from scripted_broker import ACK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK, CHANNEL_OPEN, method
 
 
 class MethodProxy:
@@ -18,6 +18,8 @@ class MethodProxy:
         self.was_hit = threading.Event()
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
         self.connections = set()
+        self.channels = set()
+        self.request_count = 0
         self.refusals = []  # the broker logs each as an error
         threading.Thread(target=self.accept, daemon=True).start()
 
@@ -41,10 +43,16 @@ class MethodProxy:
             self.pass_requests(client, broker)
             broker.shutdown(socket.SHUT_RDWR)
         self.connections.remove(client)
+        self.channels -= {each for each in list(self.channels) if each[0] is client}
 
     def pass_requests(self, client, broker):
         hanging = set()
         for channel, which, frame in frames_of(client):
+            self.request_count += which is not None
+            if which == CHANNEL_OPEN:
+                self.channels.add((client, channel))
+            elif which in (CHANNEL_CLOSE, CHANNEL_CLOSE_OK):
+                self.channels.discard((client, channel))
             if which == CHANNEL_CLOSE and channel in hanging:
                 self.has_timed_out.set()
             fault = self.fault
