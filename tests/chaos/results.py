@@ -51,6 +51,12 @@ class Fleet:
             each.wait()
 
 
+def handler(queue, work):
+    """The arguments of a worker that prefetches from two queues, so its results wait without a slot."""
+    return ["--stay-open", "--prefetch", "32", "--queue", f"{queue},empty", "--shell",
+            f"while read -r ticket n; do {work}; echo task-done $ticket 0; done"]
+
+
 def run_locally(command, lines):
     return subprocess.run(["xargs", *command], input=lines, stdout=subprocess.PIPE, check=True).stdout
 
@@ -61,7 +67,8 @@ def wait_in_order(taskwire, broker, tasks, output, roll):
     runs = output.with_name("runs")
     runs.touch()
     command = ["--reply", "numbers", "sh", "-c", 'printf . >>"$1"; exec factor "$0"', "{}", runs]
-    with tasks.open() as lines, output.open("wb") as out, Fleet(taskwire, broker, [command] * 3) as fleet, \
+    commands = [command, command, ["--reply", *handler("numbers", f"printf . >>{runs}; factor $n")]]
+    with tasks.open() as lines, output.open("wb") as out, Fleet(taskwire, broker, commands) as fleet, \
             subprocess.Popen([taskwire, "producer", "-u", broker.url, "--create", "--queue-type", "classic", "--wait",
                               "--keep-order", "numbers"], stdin=lines, stdout=out) as producer:
         try:
@@ -81,7 +88,9 @@ def chain(taskwire, broker, tasks, output, roll):
         subprocess.run([taskwire, "producer", "-u", broker.url, "--create", "--queue-type", "classic", "first"],
                        stdin=lines, check=True)
     output.write_bytes(b"")
-    commands = [["--then", "second", "first", *first]] * 2 + [["second", "factor", "{}"]] * 3
+    commands = [["--then", "second", "first", *first],
+                ["--then", "second", *handler("first", "env printf '%s\\n' ${n}1 ${n}3")],
+                *[["second", "factor", "{}"]] * 3]
     with output.open("ab") as out, Fleet(taskwire, broker, commands, out) as fleet:
         fleet.harass(output, len(expected), roll)
         until(lambda: set(output.read_bytes().splitlines()) == set(expected.splitlines()), "the same set of lines",

@@ -63,6 +63,9 @@ struct backlog {
     int count = 0;
 };
 
+/// Empty queues are probed only until they get consumers.
+constexpr poll_intervals polling_only{.subscribe_after = 1h};
+
 doctest::Approx about(double value) {
     return doctest::Approx(value).epsilon(0.03);
 }
@@ -159,7 +162,7 @@ TEST_SUITE("poller") {
     }
 
     TEST_CASE("probes a queue that claims to be empty, unless it has consumers") {
-        fixture at({.weights = {1, 1}});
+        fixture at({.weights = {1, 1}, .polling = polling_only});
         at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{.consumers = 1}, at.now);
         at.tasks.on_polled(1, queue_counts{}, at.now);
@@ -171,6 +174,7 @@ TEST_SUITE("poller") {
         auto options = with_slots(2, 10);
         options.weights = {1, 1};
         options.batch_wait = 2s;
+        options.polling = polling_only;
         fixture at(options);
         at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{}, at.now);
@@ -185,6 +189,7 @@ TEST_SUITE("poller") {
     TEST_CASE("fetches from a queue only when its probe is answered") {
         auto options = with_slots(2);
         options.weights = {1, 1};
+        options.polling = polling_only;
         fixture at(options);
         at.answer_polls({0, 0}).after(30s);
         at.tasks.on_polled(0, queue_counts{}, at.now);

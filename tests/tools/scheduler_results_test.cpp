@@ -37,6 +37,40 @@ TEST_CASE("chained tasks, then the reply, then the acknowledgement") {
     CHECK_FALSE(f.publish(task).one<action::settle>().requeues);
 }
 
+TEST_CASE("with a prefetch, a task awaits the confirms of its results without its slot") {
+    fixture f({.prefetch = 8});
+    const delivery_number task = deliver_request(f);
+    const delivery_number next = f.deliver("b");
+    SUBCASE("and is acknowledged only after them") {
+        CHECK(f.end(task, printing(0)).one<action::run>().task == next);
+        CHECK(f.after(1s).has_no<action::settle>());
+        CHECK(f.publish(task).after(1ms).one<action::settle>().delivery == task);
+    }
+    SUBCASE("unless they take too much memory") {
+        run_output large;
+        large.bytes.resize(std::size_t{16} << 20U);
+        CHECK(f.end(task, {.output = std::make_shared<const run_output>(large)})
+                  .has_no<action::run>());
+        CHECK(f.publish(task).one<action::run>().task == next);
+    }
+    SUBCASE("unless the next task's results could overtake them") {
+        CHECK(f.end(task, printing(257)).has_no<action::run>());
+    }
+}
+
+TEST_CASE("a stop waits for chained tasks as long as the broker keeps confirming") {
+    fixture f;
+    const delivery_number task = f.deliver("a");
+    f.tasks.stop(f.now);
+    const std::vector<action::publish> first = f.end(task, printing(257)).all<action::publish>();
+    for (const action::publish& each : first) {
+        REQUIRE(f.after(2s).has_no<action::publish>());
+        f.tasks.on_published(each.number, publish_result::confirmed, f.now);
+    }
+    CHECK(f.read().message().position == 256);
+    CHECK(f.after(3s).emits(event_kind::result_not_sent));
+}
+
 TEST_CASE("only a final failure replies, once it is in the failed queue") {
     scheduler_options options;
     options.retries.delays.times = {1s};

@@ -80,6 +80,12 @@ TEST_SUITE("the stop timer") {
         CHECK(time_until_overdue(timer, {.signal_count = 1, .stdout_bytes = 10}) == 60s);
     }
 
+    TEST_CASE("waits as long as the broker confirms results") {
+        stop_timer timer({});
+        timer.advance(50s, {.signal_count = 1, .confirm_count = 1});
+        CHECK(time_until_overdue(timer, {.signal_count = 1, .confirm_count = 1}) == 60s);
+    }
+
     TEST_CASE("waits for --drain-timeout and --kill-after, whether or not a command runs") {
         for (const std::size_t running : {0U, 1U}) {
             stop_timer timer({.drain_timeout = 300s, .kill_after = 10s});

@@ -124,6 +124,33 @@ class Room(SchedulingCase):
         self.assertEqual((out.count(b"\n"), out.count(b'"redelivered":true')), (10_000, 0))
 
 
+class Consumers(SchedulingCase):
+    def test_an_idle_worker_subscribes_until_its_slot_is_busy(self):
+        self.fill(self.queue, [])
+        self.fill(self.other, [])
+        self.start("-j1", *self.both, "--shell", self.gate.shell())
+        until(lambda: self.consumers(self.queue) and self.consumers(self.other), "consumers")
+        self.fill(self.other, ["slow"])
+        self.gate.await_begun()
+        until(lambda: not self.consumers(self.queue), "the cancel")
+        self.fill(self.queue, ["next"])
+        self.assertEqual(self.lines("--once", self.queue, *ECHO), [[self.queue, "next", "0"]])
+
+    def test_the_weights_divide_a_prefetch(self):
+        self.fill(self.queue, range(40))
+        self.fill(self.other, range(40))
+        self.start("--queue", f"{self.queue}:3,{self.other}", "-j1", "--stay-open", "--prefetch", "32", "--shell",
+                   f"read -r request; {self.gate.shell()}")
+        self.until_count(16)
+        self.until_count(32, self.other)
+        self.assertEqual((self.consumers(self.queue), self.consumers(self.other)), (1, 1))
+
+    def test_the_end_of_a_backlog_of_batches_redelivers_no_task(self):
+        self.fill(self.queue, range(2_003))
+        self.work("--batch", "20", "-j2", "--exit-when-empty", self.queue, "--shell", self.record)
+        self.assertCountEqual(self.runs(), [(self.queue, "0", str(each)) for each in range(2_003)])
+
+
 class SpecialQueues(SchedulingCase):
     def test_an_auto_delete_queue_outlives_a_rate_several_queues_and_the_breaker(self):
         fails_once = f"{self.record}; [ $(wc -l <{self.ledger}) != 1 ]"
@@ -269,6 +296,15 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         self.assertNotIn("connection lost", said)
         self.assertNotIn(f"queue '{self.queue}' is back", said)
         self.assertEqual({flag for _, flag, _ in self.runs()}, {"0"})
+
+    def test_a_fetched_task_outlasts_the_consumer_timeout(self):
+        if self.version < (4, 3):
+            self.skipTest("a consumer cannot extend its timeout")
+        self.node.do("ctl", "set_policy", self.queue, f"^{self.queue}$", '{"consumer-timeout": 1000}')
+        self.fill(self.queue, ["long"])
+        self.fill(self.other, [])
+        self.work(*self.both, "--exit-when-empty", "--shell", f"{self.record}; sleep 4")
+        self.assertEqual(self.runs(), [(self.queue, "0", "long")])
 
     def test_a_queue_that_may_not_be_read_fails_the_start(self):
         self.fill(self.queue, ["high"])

@@ -22,40 +22,22 @@ struct queue_access {
     bool yields_to_lease = false;
     /// The consumer also stays during a drain, until the queue's running tasks have ended.
     bool is_single_active = false;
+    /// Tasks are likely to be on their way, so even a drain waits for them before it cancels.
+    bool expects_deliveries = false;
+    /// Its tasks arrive whether or not a slot is free, and then compete with the other queues.
+    bool needs_turns = false;
+
     bool is_polled = false;
-    /// A fetch may take many tasks at once, through a temporary consumer.
-    bool allows_bulk_fetch = false;
+    /// A fetch may use a temporary consumer, which can take many tasks at once.
+    bool allows_temporary_consumer = false;
+    /// Such a consumer is also the only way to extend the timeout of a fetched task.
+    bool has_consumer_timeout = false;
+    /// See consumer_policy.
+    bool subscribes_when_idle = false;
+    bool subscribes_to_backlog = false;
 };
 
-inline queue_access choose_access(const scheduler_options& options, const queue_traits& traits) {
-    // A single active consumer takes no task ahead, because a stop would change their order.
-    const std::size_t share =
-        (traits.has_single_active_consumer ? options.slot_count * options.batch_size
-                                           : options.prefetch) /
-        options.consumer_count;
-    const bool needs_consumer = traits.is_auto_delete || traits.expires || !traits.is_complete;
-    if (traits.has_single_active_consumer) { // a fetch would bypass the active one
-        // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a
-        // batch can be running tasks while it has credit.
-        const bool may_cancel = !needs_consumer && !options.fetches_on_demand() && share == 1;
-        return {.consumer_count = 1,
-                .consumer_prefetch = share,
-                .keeps_consumer = !may_cancel || !traits.is_quorum,
-                .yields_to_lease = may_cancel && options.rate.interval.count() == 0,
-                .is_single_active = true};
-    }
-    if (!options.fetches_on_demand() && options.batch_size == 1) {
-        return {.consumer_count = options.consumer_count,
-                .consumer_prefetch = share,
-                .keeps_consumer = needs_consumer};
-    }
-    // With one queue, a consumer brings the first task of a batch. An auto-delete queue that never
-    // has a consumer is not deleted.
-    const bool has_consumer = !options.fetches_on_demand() || traits.expires;
-    return {.consumer_count = has_consumer ? 1U : 0U,
-            .keeps_consumer = has_consumer && needs_consumer,
-            .is_polled = true,
-            .allows_bulk_fetch = has_consumer || !traits.is_auto_delete};
-}
+queue_access choose_access(const scheduler_options& options, std::size_t queue,
+                           const queue_traits& traits);
 
 } // namespace taskwire::tools::scheduling

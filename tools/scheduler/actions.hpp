@@ -74,6 +74,7 @@ struct fetch {
     /// The queue claims to be empty, but may have no leader. The request can then make the broker
     /// close the connection, so it must not use the one that holds the other tasks.
     bool is_probe = false;
+    bool uses_consumer = false; // a temporary one; basic.get takes only one task
 };
 
 /// No further task is taken. This is only a notice: the consumers get their own `cancel`.

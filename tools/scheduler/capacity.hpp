@@ -16,6 +16,7 @@ constexpr std::uint64_t batches_for(std::uint64_t task_count, std::uint64_t batc
 struct queue_capacity {
     std::uint64_t running = 0;   // slots
     std::uint64_t held = 0;      // tasks that have not started
+    std::uint64_t incoming = 0;  // tasks that are being fetched
     std::uint64_t run_limit = 0; // further runs that its breaker allows
     std::uint64_t batch_size = 1;
     /// When the held tasks start even if their batch is not full; `never` if none is waiting.
@@ -24,6 +25,7 @@ struct queue_capacity {
     bool needs_turn = false;
     /// No task may arrive now, so even idle consumers are cancelled.
     bool is_halted = false;
+    bool is_paused = false;
 };
 
 /// The worker's room for tasks at one moment. The held tasks have not been subtracted.

@@ -6,7 +6,7 @@
 namespace taskwire::tools::scheduling {
 
 consumer_set::consumer_set(const scheduler_options& options, action_queue& actions)
-    : actions_(actions), prefetches_(options.prefetches()) {
+    : actions_(actions) {
     const std::size_t count = options.has_several_queues() ? 1 : options.consumer_count;
     for (std::size_t queue = 0; queue < options.queue_count(); ++queue) {
         queues_.push_back({.first = consumers_.size(), .count = count});
@@ -24,9 +24,9 @@ void consumer_set::on_settling(std::size_t consumer) {
     ++consumers_[consumer].settling;
 }
 
-void consumer_set::plan(const capacity& room, std::uint64_t incoming, bool is_connected) {
+void consumer_set::plan(const capacity& room, bool is_connected) {
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-        plan_queue(queue, room, incoming, is_connected);
+        plan_queue(queue, room, is_connected);
 }
 
 void consumer_set::on_settlements_sent() {
@@ -34,12 +34,11 @@ void consumer_set::on_settlements_sent() {
         each.settling = 0;
 }
 
-void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint64_t incoming,
-                              bool is_connected) {
+void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
     const queue_state& of = queues_[queue];
     const queue_capacity& own = room.queues[queue];
     // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
-    const std::uint64_t taken = own.held + incoming;
+    const std::uint64_t taken = own.held + own.incoming;
     const std::uint64_t free_count =
         saturating_sub(std::min(room.run_limit, own.run_limit), batches_for(taken, own.batch_size));
     std::uint64_t left =
@@ -51,7 +50,9 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint
             if (!each.is_listening() || each.is_full() != is_full)
                 continue;
             const bool is_surplus = left == 0 && (is_full || own.is_halted);
-            const bool is_outdated = is_full && each.prefetch != of.access.consumer_prefetch;
+            // A consumer for whole batches may never fill up once the backlog has ended.
+            const bool is_outdated = each.prefetch != of.access.consumer_prefetch &&
+                                     (is_full || (of.access.is_polled && each.prefetch > 1));
             if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
                 cancel(number, room);
             else
@@ -63,10 +64,12 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint
         const bool is_free = each.phase == consumer_phase::idle && each.unsettled == 0;
         if (!is_free || !is_connected || !is_usable(number))
             continue;
-        if (left == 0 && !must_stay(number, room))
+        if (left < (of.access.is_polled ? of.access.consumer_prefetch : 1) &&
+            !must_stay(number, room))
             return;
         each.phase = consumer_phase::subscribed;
         each.prefetch = of.access.consumer_prefetch;
+        each.expects_deliveries = of.access.expects_deliveries;
         left = saturating_sub(left, each.prefetch);
         actions_.push(action::subscribe{number, queue, each.prefetch});
     }
@@ -75,7 +78,8 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, std::uint
 void consumer_set::cancel(std::size_t consumer, const capacity& room) {
     consumer_state& each = consumers_[consumer];
     each.phase = consumer_phase::cancelling;
-    actions_.push(action::cancel{consumer, !each.is_full() && (!room.is_draining || prefetches_)});
+    actions_.push(action::cancel{consumer, !each.is_full() &&
+                                               (!room.is_draining || each.expects_deliveries)});
 }
 
 bool consumer_set::is_usable(std::size_t consumer) const {
@@ -112,6 +116,23 @@ bool consumer_set::is_quiet(const capacity& room) const {
             return false;
     }
     return true;
+}
+
+bool consumer_set::is_halting(const capacity& room) const {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        const queue_capacity& own = room.queues[queue];
+        const queue_state& of = queues_[queue];
+        for (std::size_t number = of.first; own.is_halted && number < of.first + of.count;
+             ++number) {
+            const consumer_state& each = consumers_[number];
+            const bool must_end = (room.is_draining || own.is_paused) && each.is_listening() &&
+                                  !must_stay(number, room);
+            if ((each.expects_deliveries || own.is_paused) &&
+                (must_end || each.phase == consumer_phase::cancelling))
+                return true;
+        }
+    }
+    return false;
 }
 
 bool consumer_set::may_hand_over() const {

@@ -37,8 +37,8 @@ class consumer_set {
         consumers_[consumer].phase = consumer_phase::idle;
     }
 
-    /// Subscribes and cancels. `incoming`: tasks that are being fetched.
-    void plan(const capacity& room, std::uint64_t incoming, bool is_connected);
+    /// Subscribes and cancels.
+    void plan(const capacity& room, bool is_connected);
 
     /// True if the broker would deliver the queue's next task to one of these consumers.
     bool is_listening(std::size_t queue) const;
@@ -46,6 +46,8 @@ class consumer_set {
     bool must_stay(std::size_t consumer, const capacity& room) const;
     /// True if no task is on its way, except to consumers that must stay.
     bool is_quiet(const capacity& room) const;
+    /// True while a halt ends a consumer whose tasks are likely to be on their way.
+    bool is_halting(const capacity& room) const;
     /// True if a single active consumer is full, and the next plan() could cancel it.
     bool may_hand_over() const;
     bool is_full(std::size_t consumer) const { return consumers_[consumer].is_full(); }
@@ -60,7 +62,8 @@ class consumer_set {
         consumer_phase phase = consumer_phase::idle;
         std::size_t prefetch = 1;
         std::size_t unsettled = 0;
-        std::size_t settling = 0; // acknowledgements that are decided but not yet sent
+        std::size_t settling = 0;        // acknowledgements that are decided but not yet sent
+        bool expects_deliveries = false; // see queue_access
 
         std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
         bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
@@ -73,13 +76,11 @@ class consumer_set {
         std::size_t count = 0;
     };
 
-    void plan_queue(std::size_t queue, const capacity& room, std::uint64_t incoming,
-                    bool is_connected);
+    void plan_queue(std::size_t queue, const capacity& room, bool is_connected);
     bool is_usable(std::size_t consumer) const;
     void cancel(std::size_t consumer, const capacity& room);
 
     action_queue& actions_;
-    bool prefetches_; // then deliveries are nearly always on their way
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;
     bool is_lending_ = false;

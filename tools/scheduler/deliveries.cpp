@@ -31,7 +31,7 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
     } else if (left.time.count() > 0) {
         ++delayed_count_;
         if (left.may_be_over()) // then it may have started elsewhere
-            added.crashes.count = history_.count_crashes(added.facts.marks);
+            added.crashes.count = history_.count_crashes(from.queue, added.facts.marks);
         delay(added, {.due_at = now + left.time});
     } else {
         admit(added);
@@ -68,6 +68,8 @@ void scheduler::admit(task& which) {
     if (settle_if_known(which))
         return;
     which.crashes = history_.count_crashes(facts);
+    if (which.may_have_crashed())
+        last_redelivery_ = last_number_;
     const std::uint64_t crashes = which.crashes.count;
     if (options_.isolates_suspects && crashes > 0 && options_.retries.is_worn_out(crashes + 1))
         suspects_.insert(which.number);

@@ -23,7 +23,7 @@ task* scheduler::next_to_start(bool has_planned) {
     if (slots_.free_count() == 0)
         return nullptr;
     if (task* const suspect = find_suspect()) {
-        const bool is_alone = slots_.busy_count() == 0 && !is_handing_back() && has_planned &&
+        const bool is_alone = !has_tasks_in_progress() && !is_handing_back() && has_planned &&
                               consumers_.is_quiet(room_) && !poller_.is_fetching(now_);
         return is_alone && may_start(*suspect, true) ? suspect : nullptr;
     }
@@ -50,8 +50,7 @@ bool scheduler::may_start(const task& first, bool has_planned) {
         return false;
     // If this task kills the worker again, it must be among the first that the broker redelivers;
     // see crash_evidence. So the tasks before it have to be settled.
-    const bool may_have_crashed = first.facts.marks.is_redelivered || first.crashes.count > 0;
-    if (options_.prefetches() && may_have_crashed &&
+    if (options_.prefetches() && first.may_have_crashed() &&
         (!acks_.request_receipts() || is_handing_back()))
         return false;
     const bool may_grow = may_share_run(first) && !drain_.is_on &&
@@ -81,7 +80,7 @@ void scheduler::start(task& first) {
     expects_suspects_ = suspects_.contains(first.number);
     rate_.on_start(size, now_);
     shared_.on_start(now_);
-    poller_.on_start(queue, options_.rate.interval * size);
+    poller_.on_start(queue, options_.rate.interval * size, now_);
     if (options_.retries.is_worn_out(first.crashes.count)) {
         first.is_counted = true;
         enter(first, state::running{slot});
@@ -141,8 +140,9 @@ std::uint64_t scheduler::batch_size(std::size_t queue) const {
 /// Tasks of a queue without a consumer have done their waiting in the broker.
 time_point scheduler::batch_due_at(const task& first) const {
     const time_point since = std::get<state::waiting>(first.state).since;
+    const bool is_fetched = !first.claim || !first.claim->from.consumer;
     const bool has_waited =
-        queues_[first.queue()].access.consumer_count == 0 || !may_share_run(first);
+        (is_fetched && queues_[first.queue()].access.consumer_count == 0) || !may_share_run(first);
     return has_waited ? since : since + room_.batch_wait;
 }
 
@@ -151,13 +151,14 @@ std::uint64_t scheduler::task_limit() const {
                                    : unlimited;
 }
 
-/// With several queues, a consumer's tasks were not taken for a slot. A fetched task was.
+/// See queue_access::needs_turns. A fetched task was taken for a slot, so it has had its turn.
 bool scheduler::needs_turn(std::size_t queue) const {
     const queue_state& of = queues_[queue];
-    if (!options_.has_several_queues() || of.waiting.empty() || drain_.is_on || !is_connected_)
+    if (!of.access.needs_turns || of.waiting.empty() || drain_.is_on || !is_connected_)
         return false;
     const std::optional<claim>& by = tasks_.at(of.waiting.front()).claim;
-    return by && by->from.consumer && (!of.access.is_polled || of.waiting.size() == 1);
+    return by && by->from.consumer &&
+           (!of.access.is_polled || of.waiting.size() + of.delayed_count == 1);
 }
 
 // --- tasks that cannot stay
@@ -210,6 +211,18 @@ void scheduler::hand_back_surplus() {
         give_up(tasks_.at(each));
     if (!surplus.empty())
         measure_room();
+}
+
+/// Idle consumers can bring more tasks at once than there are slots. Such a task keeps its place by
+/// waiting here. Once its queue is empty it has no place to lose, and other workers may be idle.
+void scheduler::hand_back_unasked(std::size_t queue) {
+    constexpr std::chrono::seconds wait_max{1};
+    if (!queues_[queue].access.subscribes_when_idle || !needs_turn(queue) ||
+        slots_.free_count() > 0 || consumers_.is_cancelling() || outbox_.is_forbidden())
+        return;
+    task& first = tasks_.at(queues_[queue].waiting.front());
+    if (!first.is_counted && now_ >= std::get<state::waiting>(first.state).since + wait_max)
+        hand_back(first, {}, false);
 }
 
 } // namespace taskwire::tools::scheduling

@@ -9,34 +9,56 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// Then a task that is handed back is requeued instead: a worker that exits must not wait long.
-constexpr std::chrono::seconds hand_back_time_max{5};
-
 /// So many tasks for the next queue are in the outbox at a time.
 constexpr std::size_t chained_window = 256;
+/// For the results of all tasks that have left their slots.
+constexpr std::size_t unconfirmed_bytes_max = std::size_t{16} << 20U;
+/// What a message in flight takes besides its body, roughly.
+constexpr std::size_t message_overhead = 4096;
 
 } // namespace
 
 // --- into the outbox
 
 /// The task is acknowledged once the broker has confirmed `copies` and its results. Until then it
-/// keeps its slot, so a broker that accepts nothing slows the worker down.
+/// counts towards the prefetch, so a broker that accepts nothing slows the worker down.
 void scheduler::complete(task& which, task_end end, run_result result,
                          std::vector<outgoing> copies) {
-    enter(which,
-          state::completing{which.slot().value_or(0), end, std::move(result), !copies.empty()});
+    state::completing attempt{which.slot(), end, std::move(result), !copies.empty()};
+    if (const auto& output = attempt.result.output)
+        attempt.bytes = output->bytes.size() + (output->next_tasks.size() + 1) * message_overhead;
+    if (may_leave_slot(which, attempt)) {
+        leave_slot(which);
+        attempt.slot.reset();
+    }
+    enter(which, std::move(attempt));
     const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
-    const time_point until = is_hurried ? now_ + stop_grace : never;
-    publish(which, std::move(copies), {until, until});
+    publish(which, std::move(copies), is_hurried ? deadlines_after_stop() : outbox::deadlines{});
 }
 
-/// As a copy at the end of the queue, because a requeue can count as a failed delivery.
-void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for) {
+/// With a prefetch, the next task need not wait for this one's confirms. It does wait if it could
+/// overtake chained tasks, or if a crash has to be traced to it; see crash_evidence.
+bool scheduler::may_leave_slot(const task& which, const state::completing& attempt) const {
+    const auto& output = attempt.result.output;
+    return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
+           output->next_tasks.size() <= chained_window && which.number > last_redelivery_ &&
+           unconfirmed_.bytes + attempt.bytes <= unconfirmed_bytes_max &&
+           !queues_[which.queue()].access.is_single_active;
+}
+
+outbox::deadlines scheduler::deadlines_after_stop() const {
+    return {now_ + stop_grace, now_ + stop_grace, stop_grace};
+}
+
+/// As a copy at the end of the queue, because a requeue can count as a failed delivery. Unless it
+/// `is_urgent`, the copy waits out a broker alarm.
+void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for,
+                          bool is_urgent) {
     if (which.facts.is_again && !ran_for) // the copy must show that the task may have run
         ran_for.emplace(0);
     enter(which, state::returning{});
     publish(which, {{.to = destination::work_queue, .ran_for = ran_for}},
-            {now_, now_ + hand_back_time_max});
+            {now_, is_urgent ? now_ + hand_back_time_max : never});
 }
 
 void scheduler::give_up(task& which) {

@@ -119,6 +119,8 @@ void scheduler::begin_drain(bool runs_held_tasks) {
     actions_.push(action::drain{});
     for (const delivery_number each : find(&task::is<state::postponing>))
         outbox_.shorten(each, {now_, now_ + stop_grace});
+    for (const delivery_number each : find(&task::is<state::returning>))
+        outbox_.shorten(each, {now_, now_ + hand_back_time_max});
 }
 
 void scheduler::stop(time_point now) {
@@ -131,8 +133,8 @@ void scheduler::stop(time_point now) {
             end_with_worker(each, signalled->result);
         else if (each.is<state::restarting>())
             give_up(each);
-        else if (each.is<state::completing>() && !options_.has_drain_timeout)
-            outbox_.shorten(number, {now + stop_grace, now + stop_grace});
+        else if (each.is<state::completing>() && !options_.has_drain_timeout && !each.abandoned_as)
+            outbox_.shorten(number, deadlines_after_stop());
     }
     update();
 }

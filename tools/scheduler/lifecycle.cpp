@@ -67,7 +67,7 @@ void lifecycle::on_deadline(const reader_state& reader, time_point now) {
         tasks_.flush_batches(now);
     if (take_due(drain_over_at_, now)) {
         is_drain_over_ = true;
-        if (tasks_.busy_count() > 0)
+        if (tasks_.has_tasks_in_progress())
             abort(kind::drain_time_over, now);
         else if (is_stopped_ && reader.pending > 0)
             abort(kind::unread, now);

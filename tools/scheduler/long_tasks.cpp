@@ -11,7 +11,7 @@ void scheduler::on_ack_deadline(task& which, claim& by) {
         by.renew_at = never;
         return;
     }
-    if (!which.slot() || which.is<state::restarting>())
+    if (!which.is_in_progress() || which.is<state::restarting>())
         return give_up(which);
     const bool takes_lease = options_.long_runs == long_run_policy::lease;
     if (options_.long_runs != long_run_policy::ignore) {

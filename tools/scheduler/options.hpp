@@ -21,6 +21,8 @@ struct poll_intervals {
     /// For a queue that claims to be empty. A probe also keeps the queue from expiring. It needs
     /// the control connection, which should be closed for most of the time.
     std::chrono::milliseconds probe{30'000};
+    /// A queue that has been empty for this long gets a consumer instead; see consumer_policy.
+    std::chrono::milliseconds subscribe_after{2'000};
 };
 
 /// What to do when a run is about to outlast the broker's consumer timeout.
@@ -33,6 +35,8 @@ struct scheduler_options {
     std::size_t prefetch = 1;
     /// A worker with a single queue divides the prefetch among this many consumers.
     std::size_t consumer_count = 1;
+    /// A slot is only a place in an output buffer, so the worker may keep all of them filled.
+    bool has_buffer_slots = false;
     std::chrono::milliseconds batch_wait{0}; // for a batch that is not full
 
     std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
@@ -61,6 +65,10 @@ struct scheduler_options {
     std::size_t queue_count() const { return weights.size(); }
     /// True if it takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
+    /// True if more than a free slot is needed to start a task.
+    bool limits_starts() const {
+        return rate.interval.count() > 0 || task_count_max || !shared_limits.empty();
+    }
     bool has_several_queues() const { return queue_count() > 1; }
     /// True if a free slot does not mean that the next task of a queue may start.
     bool fetches_on_demand() const { return has_several_queues() || !shared_limits.empty(); }

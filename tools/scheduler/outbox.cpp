@@ -30,14 +30,20 @@ void outbox::send(delivery_number task, entry& to, outgoing message) {
     actions_.push(request);
 }
 
+time_point outbox::gives_up_at(const entry& of) const {
+    return of.in_flight_count > 0
+               ? std::max(of.until.confirm_until, confirmed_at_ + of.until.after_confirm)
+               : of.until.retry_until;
+}
+
 void outbox::set_timer(const entry& of) {
-    actions_.wake_at(std::min(of.gives_up_at(), of.retry_at));
+    actions_.wake_at(std::min(gives_up_at(of), of.retry_at));
 }
 
 void outbox::shorten(delivery_number task, deadlines until) {
     entry& found = entries_.at(task);
     found.until = {std::min(found.until.retry_until, until.retry_until),
-                   std::min(found.until.confirm_until, until.confirm_until)};
+                   std::min(found.until.confirm_until, until.confirm_until), until.after_confirm};
     if (!found.refused.empty())
         found.retry_at = {};
     set_timer(found);
@@ -66,6 +72,7 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
     --of.in_flight_count;
     switch (outcome) {
     case publish_result::confirmed:
+        confirmed_at_ = now;
         if (of.in_flight_count == 0 && of.refused.empty())
             return {conclude(task, true)};
         break;
@@ -90,7 +97,7 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
         is_forbidden_ = true;
         return on_deadline(now);
     }
-    if (now >= of.gives_up_at())
+    if (now >= gives_up_at(of))
         return {conclude(task, false)};
     set_timer(of);
     return {};
@@ -100,7 +107,7 @@ outbox::results outbox::on_deadline(time_point now) {
     results failed;
     for (auto next = entries_.begin(); next != entries_.end();) {
         auto& [task, each] = *next++;
-        if (is_forbidden_ || now >= each.gives_up_at()) {
+        if (is_forbidden_ || now >= gives_up_at(each)) {
             failed.push_back(conclude(task, false));
             continue;
         }

@@ -27,6 +27,8 @@ class outbox {
     struct deadlines {
         time_point retry_until = never;
         time_point confirm_until = never;
+        /// Messages in flight are also awaited for this long after the last confirm of any message.
+        std::chrono::milliseconds after_confirm{0};
     };
     /// The outbox has finished with a task.
     struct result {
@@ -66,13 +68,10 @@ class outbox {
         backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
         bool is_redirected = false;
         bool is_refused = false;
-
-        time_point gives_up_at() const {
-            return in_flight_count > 0 ? until.confirm_until : until.retry_until;
-        }
     };
 
     void send(delivery_number task, entry& to, outgoing message);
+    time_point gives_up_at(const entry& of) const;
     void set_timer(const entry& of);
     result conclude(delivery_number task, bool is_confirmed);
 
@@ -80,6 +79,7 @@ class outbox {
     std::map<delivery_number, entry> entries_;
     std::map<std::uint64_t, action::publish> in_flight_; // by number
     std::uint64_t last_number_ = 0;
+    time_point confirmed_at_ = {};
     bool is_forbidden_ = false;
 };
 

@@ -25,6 +25,7 @@ poller::poller(const scheduler_options& options, const consumer_set& consumers,
       consumers_(consumers),
       actions_(actions),
       selector_(options),
+      policy_(options, actions),
       sources_(options.queue_count()),
       slots_(options.queue_count()),
       running_(options.queue_count()),
@@ -40,18 +41,25 @@ void poller::set_access(std::size_t queue, const queue_access& access, time_poin
     counts_expire_at_ = idle_poll_at_ = now;
 }
 
-void poller::on_connected(time_point now) {
-    for (source& each : sources_)
-        if (each.access.consumer_count > 0 && sources_.size() > 1)
-            each.delivery_due_at = now + first_delivery_wait;
+void poller::on_connected(bool has_unlimited_timeout, time_point now) {
+    has_unlimited_timeout_ = has_unlimited_timeout;
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        source& of = sources_[queue];
+        if (of.access.needs_turns &&
+            (of.access.keeps_consumer || (is_strict_ && consumers_.is_listening(queue))))
+            of.delivery_due_at = now + first_delivery_wait;
+    }
 }
 
-void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time) {
+void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time, time_point now) {
     slots_[queue].granted = saturating_sub(slots_[queue].granted, 1);
     selector_.charge(queue, rate_time);
+    if (follows_backlog(queue, now))
+        poll(queue, now);
 }
 
 void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now) {
+    policy_.on_run_ended(queue, run_time);
     if (is_strict_ && sources_.front().ready == 0U) // the slot must not pass over a newer task
         counts_expire_at_ = now;
     if (run_time < queue_selector::run_time_min)
@@ -65,9 +73,15 @@ void poller::set_ready(source& of, std::uint64_t ready, time_point now) {
     of.ready_since = ready == 0 ? never : std::min(of.ready_since, now);
 }
 
+void poller::postpone_probe(source& of, time_point now) const {
+    if (of.probe_at != never)
+        of.probe_at = next_probe_at(now, intervals_.probe);
+}
+
 void poller::on_delivery(const origin& from, time_point now) {
     source& of = sources_[from.queue];
     idle_pause_.reset();
+    policy_.on_delivery(from);
     if (from.consumer) { // more tasks may be right behind it
         of.delivery_due_at = {};
         if (of.access.is_polled)
@@ -81,11 +95,13 @@ void poller::on_delivery(const origin& from, time_point now) {
 }
 
 void poller::on_settling(const origin& from, time_point now) {
-    if (from.consumer && sources_.size() > 1)
-        sources_[from.queue].delivery_due_at = now + delivery_wait;
+    source& of = sources_[from.queue];
+    if (from.consumer && of.access.keeps_consumer && of.access.needs_turns)
+        of.delivery_due_at = now + delivery_wait;
 }
 
-time_point poller::on_polled(std::size_t queue, const queue_counts& counts, time_point now) {
+time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
+                             time_point now) {
     source& of = sources_[queue];
     const time_point sent_at = std::exchange(of.poll, {}).sent_at;
     const auto round_trip = now - sent_at;
@@ -93,9 +109,11 @@ time_point poller::on_polled(std::size_t queue, const queue_counts& counts, time
     const auto lifetime = 4 * std::min<time_point::duration>(round_trip, slow_answer);
     counts_expire_at_ =
         std::max(counts_expire_at_, now + std::max<time_point::duration>(lifetime, count_lifetime));
-    set_ready(of, counts.ready, now);
-    if (!may_lack_leader(counts) && of.probe_at != never)
-        of.probe_at = next_probe_at(now, intervals_.probe);
+    set_ready(of, counts ? counts->ready : 0, now);
+    if (counts)
+        policy_.on_count(queue, counts->ready, now);
+    if (counts && !may_lack_leader(*counts))
+        postpone_probe(of, now);
     return sent_at;
 }
 
@@ -103,8 +121,7 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
                               time_point now) {
     source& of = sources_[asked.queue];
     const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
-    if (of.probe_at != never)
-        of.probe_at = next_probe_at(now, intervals_.probe);
+    postpone_probe(of, now);
     if (ready)
         set_ready(of, *ready, now);
     else if (!asked.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe
@@ -130,6 +147,8 @@ void poller::plan(const capacity& room, time_point now) {
                 actions_.wake_at(each->overdue_at);
         if (consumers_.is_listening(queue))
             set_ready(of, 0, now);
+        if (consumers_.is_listening(queue) || own.needs_turn)
+            postpone_probe(of, now);
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
         const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
         const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
@@ -145,6 +164,7 @@ void poller::plan(const capacity& room, time_point now) {
     const bool may_fill =
         task_limit > 0 && reserved <= room.run_limit && std::ranges::any_of(sources_, has_gap);
     if (free_count == 0 && !may_fill) {
+        policy_.on_room(false, now);
         const auto pause = room.awaits_backlog ? intervals_.idle : intervals_.busy;
         if (polls_without_room_ && actions_.is_due(polled_at_ + pause, now)) {
             poll_all(now);
@@ -153,6 +173,10 @@ void poller::plan(const capacity& room, time_point now) {
         return;
     }
     const bool has_demand = measure_demand(room, task_limit, now);
+    std::uint64_t wanted = 0;
+    for (const slot_request& each : slots_)
+        wanted += each.wanted;
+    policy_.on_room(free_count > wanted, now);
     if (!has_fresh_counts(has_demand, now))
         return;
     const std::uint64_t probe_count = send_probes(room, std::min(free_count, task_limit), now);
@@ -172,6 +196,10 @@ void poller::account(const capacity& room, time_point now) {
 
 bool poller::may_poll(std::size_t queue) const {
     return sources_[queue].access.is_polled && !consumers_.is_listening(queue);
+}
+
+bool poller::follows_backlog(std::size_t queue, time_point now) const {
+    return sources_[queue].access.subscribes_to_backlog && policy_.has_backlog(queue, now);
 }
 
 /// Finds out how many further slots each queue could use. Returns true if a task is to start.
@@ -221,13 +249,17 @@ bool poller::has_fresh_counts(bool has_demand, time_point now) {
 
 void poller::poll_all(time_point now) {
     polled_at_ = now;
-    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        source& of = sources_[queue];
-        if (may_poll(queue) && !of.poll.is_in_flight() && !of.fetch.is_in_flight()) {
-            send(of.poll, 0, now);
-            actions_.push(action::poll{queue});
-        }
-    }
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue)
+        if (may_poll(queue))
+            poll(queue, now);
+}
+
+void poller::poll(std::size_t queue, time_point now) {
+    source& of = sources_[queue];
+    if (of.poll.is_in_flight() || of.fetch.is_in_flight())
+        return;
+    send(of.poll, 0, now);
+    actions_.push(action::poll{queue});
 }
 
 bool poller::awaits_poll(time_point now) const {
@@ -242,7 +274,8 @@ std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count
         source& of = sources_[queue];
         const queue_capacity& own = room.queues[queue];
         const bool has_room = own.run_limit > slots_[queue].occupied - own.running;
-        if (has_room && of.ready == 0U && !of.probe.is_in_flight() && now >= of.probe_at) {
+        if (has_room && may_poll(queue) && of.ready == 0U && !of.probe.is_in_flight() &&
+            now >= of.probe_at) {
             send(of.probe, 1, now);
             actions_.push(action::fetch{.queue = queue, .is_probe = true});
             ++count;
@@ -278,10 +311,13 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
     source& of = sources_[queue];
     const std::uint64_t bulk = std::min(wanted, of.ready.value_or(0) / 2);
-    const bool is_bulk =
-        bulk >= bulk_size_min && of.access.allows_bulk_fetch && now >= of.bulk_allowed_at;
-    send(of.fetch, is_bulk ? bulk : 1, now);
-    actions_.push(action::fetch{queue, of.fetch.tasks_left});
+    const bool extends_timeout =
+        has_unlimited_timeout_ && of.access.has_consumer_timeout && policy_.may_run_long(queue);
+    const bool is_bulk = bulk >= (extends_timeout ? 2 : bulk_size_min) && now >= of.bulk_allowed_at;
+    const bool uses_consumer = of.access.allows_temporary_consumer && (is_bulk || extends_timeout);
+    send(of.fetch, uses_consumer && is_bulk ? bulk : 1, now);
+    actions_.push(action::fetch{
+        .queue = queue, .count = of.fetch.tasks_left, .uses_consumer = uses_consumer});
 }
 
 void poller::send(request& which, std::uint64_t task_count, time_point now) {
@@ -308,7 +344,8 @@ std::uint64_t poller::backlog(std::size_t queue, time_point now) const {
 bool poller::is_filling(std::size_t queue, time_point now) const {
     const source& of = sources_[queue];
     return of.fetch.is_awaited(now) || of.poll.is_awaited(now) || of.probe.is_awaited(now) ||
-           (of.access.is_polled && awaits_poll(now));
+           (of.access.is_polled && awaits_poll(now)) ||
+           (follows_backlog(queue, now) && consumers_.is_listening(queue));
 }
 
 bool poller::is_fetching(time_point now) const {

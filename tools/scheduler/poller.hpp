@@ -2,6 +2,7 @@
 
 #include <scheduler/action_queue.hpp>
 #include <scheduler/capacity.hpp>
+#include <scheduler/consumer_policy.hpp>
 #include <scheduler/consumer_set.hpp>
 #include <scheduler/queue_selector.hpp>
 #include <task_format/queue_counts.hpp>
@@ -28,7 +29,7 @@ class poller {
     static constexpr std::chrono::seconds patience{1};
     /// If a queue's last answer took longer, the other queues do not wait for its next one.
     static constexpr std::chrono::milliseconds slow_answer{200};
-    /// After an acknowledgement, a consumer has this long to bring its queue's next task.
+    /// After an acknowledgement, a permanent consumer has this long to bring its queue's next task.
     static constexpr std::chrono::milliseconds delivery_wait{100};
     /// The same for its first task on a connection.
     static constexpr std::chrono::milliseconds first_delivery_wait{250};
@@ -37,21 +38,26 @@ class poller {
     poller(const scheduler_options& options, const consumer_set& consumers, action_queue& actions);
 
     void set_access(std::size_t queue, const queue_access& access, time_point now);
-    void on_connected(time_point now);
+    void on_connected(bool has_unlimited_timeout, time_point now);
 
     /// `rate_time`: the part of the rate limit that the run uses up. It counts like slot time.
-    void on_start(std::size_t queue, std::chrono::nanoseconds rate_time);
+    void on_start(std::size_t queue, std::chrono::nanoseconds rate_time, time_point now);
     void on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now);
     void on_delivery(const origin& from, time_point now);
     void on_settling(const origin& from, time_point now);
     /// Both return when the request was sent. `ready` is empty if the answer has no count.
-    time_point on_polled(std::size_t queue, const queue_counts& counts, time_point now);
+    time_point on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
+                         time_point now);
     time_point on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                           time_point now);
 
     /// Polls and fetches, as far as the room allows.
     void plan(const capacity& room, time_point now);
 
+    /// How the queue's consumers should be set up now.
+    queue_access current_access(std::size_t queue, time_point now) const {
+        return policy_.adjust(queue, sources_[queue].access, now);
+    }
     /// Tasks that are being fetched.
     std::uint64_t incoming(std::size_t queue, time_point now) const;
     /// Tasks that it would fetch if it had room. A probe that is due counts as one.
@@ -90,11 +96,14 @@ class poller {
     };
 
     static void set_ready(source& of, std::uint64_t ready, time_point now);
+    void postpone_probe(source& of, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
+    bool follows_backlog(std::size_t queue, time_point now) const;
     bool measure_demand(const capacity& room, std::uint64_t task_limit, time_point now);
     bool has_fresh_counts(bool has_demand, time_point now);
     void poll_all(time_point now);
+    void poll(std::size_t queue, time_point now);
     bool awaits_poll(time_point now) const;
     std::uint64_t send_probes(const capacity& room, std::uint64_t free_count, time_point now);
     void send_fetches(const capacity& room, std::uint64_t task_limit, time_point now);
@@ -104,9 +113,11 @@ class poller {
     poll_intervals intervals_;
     bool is_strict_;
     bool polls_without_room_;
+    bool has_unlimited_timeout_ = false;
     const consumer_set& consumers_;
     action_queue& actions_;
     queue_selector selector_;
+    consumer_policy policy_;
     std::vector<source> sources_;
     std::vector<slot_request> slots_;    // by queue
     std::vector<std::uint64_t> running_; // by queue, at the last plan

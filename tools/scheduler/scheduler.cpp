@@ -37,7 +37,10 @@ void scheduler::update() {
         // A classic queue of RabbitMQ 3.10 crashes if it has a backlog and gets a message right
         // after its single active consumer is cancelled. So tasks are handed back before that.
         if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
-            consumers_.plan(room_, poller_.incoming(0, now_), is_connected_);
+            for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+                if (queues_[queue].access.is_polled)
+                    consumers_.set_access(queue, poller_.current_access(queue, now_));
+            consumers_.plan(room_, is_connected_);
             if (!awaits_quiet() && (drain_.is_on || !acks_.is_gathering(now_)))
                 send_settlements();
         }
@@ -49,10 +52,8 @@ void scheduler::update() {
 /// A consumer with credit is cancelled safely only once its deliveries have stopped. So until then
 /// it gets no new credit, and no task is handed back to its queue, even if the halt has ended.
 bool scheduler::awaits_quiet() {
-    const bool is_halting = (options_.prefetches() || is_paused(0)) &&
-                            room_.queues.front().is_halted && !consumers_.is_quiet(room_);
     const bool goes_on = quiet_due_at_ != never && consumers_.is_cancelling();
-    if (!is_connected_ || (!is_halting && !goes_on)) {
+    if (!is_connected_ || (!consumers_.is_halting(room_) && !goes_on)) {
         quiet_due_at_ = never;
         return false;
     }
@@ -70,7 +71,9 @@ void scheduler::measure_room() {
     const std::uint64_t size = options_.batch_size;
     const std::uint64_t run_max = expects_suspects_ ? 1 : options_.prefetch / size;
     const std::uint64_t free_count =
-        drain_.is_on || has_suspect ? 0 : saturating_sub(run_max, slots_.busy_count());
+        drain_.is_on || has_suspect
+            ? 0
+            : saturating_sub(run_max, slots_.busy_count() + unconfirmed_.count);
     room_.run_limit = std::min(free_count, batches_for(rate_.count_soon(now_), size));
     if (room_.run_limit < free_count)
         actions_.wake_at(rate_.grows_at(now_));
@@ -83,13 +86,15 @@ void scheduler::measure_room() {
         room_.queues[queue] = {
             .running = running,
             .held = of.waiting.size() + of.delayed_count,
+            .incoming = poller_.incoming(queue, now_),
             .run_limit = of.is_paused ? 0 : of.failures.run_limit(running, now_),
             .batch_size = batch_size(queue),
             .batch_due_at = of.waiting.empty() ? never : batch_due_at(tasks_.at(of.waiting[0])),
             .needs_turn = needs_turn(queue),
             // A copy that is on its way to the queue could cross the cancel.
             .is_halted = drain_.is_on || of.is_paused || of.failures.is_open() ||
-                         (has_suspect && !is_handing_back())};
+                         (has_suspect && !is_handing_back()),
+            .is_paused = of.is_paused};
         if (of.failures.next_at() > now_)
             actions_.wake_at(of.failures.next_at());
     }
@@ -100,7 +105,7 @@ void scheduler::measure_room() {
 
 void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_point now) {
     now_ = now;
-    queues_[queue].access = choose_access(options_, traits);
+    queues_[queue].access = choose_access(options_, queue, traits);
     queues_[queue].is_quorum = traits.is_quorum;
     consumers_.set_access(queue, queues_[queue].access);
     poller_.set_access(queue, queues_[queue].access, now);
@@ -144,7 +149,7 @@ void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
     has_unlimited_timeout_ = has_unlimited_timeout;
     is_connected_ = true;
     history_.finished().on_reconnected(now);
-    poller_.on_connected(now);
+    poller_.on_connected(has_unlimited_timeout, now);
     update();
 }
 
@@ -157,9 +162,11 @@ void scheduler::on_unsubscribed(std::size_t consumer, time_point now) {
 void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
                           time_point now) {
     now_ = now;
-    const time_point asked_at = poller_.on_polled(queue, counts.value_or(queue_counts{}), now);
+    const time_point asked_at = poller_.on_polled(queue, counts, now);
     if (counts)
         history_.on_answer(queue, asked_at);
+    if (counts && counts->ready == 0)
+        hand_back_unasked(queue);
     update();
 }
 
@@ -219,6 +226,9 @@ void scheduler::enter(task& which, task_state next) {
         of.waiting.insert(std::ranges::upper_bound(of.waiting, which.number), which.number);
     of.delayed_count += which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
     returning_count_ += which.is<state::returning>() ? 1 : 0;
+    if (const auto* done = std::get_if<state::completing>(&which.state);
+        done != nullptr && !done->slot)
+        unconfirmed_ = {unconfirmed_.count + 1, unconfirmed_.bytes + done->bytes};
     actions_.wake_at(next_timer(which).at);
 }
 
@@ -228,6 +238,9 @@ void scheduler::leave_state(const task& which) {
         of.waiting.erase(std::ranges::lower_bound(of.waiting, which.number));
     of.delayed_count -= which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
     returning_count_ -= which.is<state::returning>() ? 1 : 0;
+    if (const auto* done = std::get_if<state::completing>(&which.state);
+        done != nullptr && !done->slot)
+        unconfirmed_ = {unconfirmed_.count - 1, unconfirmed_.bytes - done->bytes};
 }
 
 void scheduler::remove(task& which) {
@@ -281,8 +294,9 @@ bool scheduler::is_stuck() const {
     for (const queue_state& each : queues_)
         delayed_count += each.delayed_count;
     return slots_.free_count() == 0 ||
-           slots_.busy_count() * options_.batch_size + delayed_count >= options_.prefetch ||
-           (slots_.busy_count() > 0 && !suspects_.empty());
+           slots_.busy_count() * options_.batch_size + delayed_count + unconfirmed_.count >=
+               options_.prefetch ||
+           (has_tasks_in_progress() && !suspects_.empty());
 }
 
 bool scheduler::is_any_paused() const {
@@ -305,7 +319,7 @@ time_point scheduler::oldest_start() const {
 std::vector<std::string> scheduler::running_ids() const {
     std::vector<std::string> result;
     for (const auto& [number, each] : tasks_)
-        if (each.slot())
+        if (each.is_in_progress())
             result.push_back(each.facts.id);
     return result;
 }

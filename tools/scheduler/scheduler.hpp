@@ -67,7 +67,7 @@ class scheduler {
     void flush_batches(time_point now);
     /// Takes no more tasks. Those that have not started go back, unless `runs_held_tasks`.
     void drain(bool runs_held_tasks, time_point now);
-    /// Drains after a signal: nothing starts any more, and the outbox gets only a few seconds.
+    /// Drains after a signal: nothing starts any more, and the outbox gives up on a silent broker.
     void stop(time_point now);
     /// Terminates all runs, and hands their tasks back.
     void abort(time_point now);
@@ -135,6 +135,8 @@ class scheduler {
     bool awaits_deliveries() const { return quiet_due_at_ != never && now_ < quiet_due_at_; }
     bool has_leases() const { return !leases_.is_empty(); }
     std::size_t busy_count() const { return slots_.busy_count(); }
+    /// True if a task has a slot, or awaits the confirms of its results.
+    bool has_tasks_in_progress() const { return busy_count() + unconfirmed_.count > 0; }
     /// Grows with every task that starts or is delayed.
     std::uint64_t activity() const { return started_count_ + delayed_count_; }
     /// When the oldest run has started; `never` if nothing runs.
@@ -144,8 +146,11 @@ class scheduler {
     const std::map<delivery_number, task>& held_tasks() const { return tasks_; }
 
   private:
-    /// What the outbox gets after a stop. A service manager may kill the worker after ten seconds.
+    /// How long the outbox waits for a confirm after a stop. A service manager may kill the worker
+    /// after ten seconds.
     static constexpr std::chrono::seconds stop_grace{3};
+    /// Then a task that is handed back is requeued instead: a worker that exits must not wait long.
+    static constexpr std::chrono::seconds hand_back_time_max{5};
 
     struct queue_state {
         breaker failures;
@@ -155,6 +160,11 @@ class scheduler {
         bool is_quorum = false;
         bool is_paused = false;
         bool awaits_pause_check = false;
+    };
+    /// The tasks that have left their slots, and await the confirms of their results.
+    struct unconfirmed_tasks {
+        std::size_t count = 0;
+        std::size_t bytes = 0;
     };
     struct drain_state {
         bool is_on = false;
@@ -204,6 +214,7 @@ class scheduler {
     task* find_suspect();
     bool is_surplus(const task& which) const;
     void hand_back_surplus();
+    void hand_back_unasked(std::size_t queue);
 
     // results.cpp: from the end of a run to an outcome
     void on_run_ended(std::size_t slot, const run_result& result);
@@ -218,7 +229,10 @@ class scheduler {
 
     // endings.cpp: from an outcome to the acknowledgement
     void complete(task& which, task_end end, run_result result, std::vector<outgoing> copies);
-    void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for);
+    bool may_leave_slot(const task& which, const state::completing& attempt) const;
+    outbox::deadlines deadlines_after_stop() const;
+    void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for,
+                   bool is_urgent = true);
     void give_up(task& which);
     void publish(task& which, std::vector<outgoing> messages, outbox::deadlines until);
     void on_outbox_result(const outbox::result& result);
@@ -274,6 +288,8 @@ class scheduler {
     std::uint64_t started_count_ = 0;
     std::uint64_t delayed_count_ = 0;
     std::size_t returning_count_ = 0;
+    unconfirmed_tasks unconfirmed_;
+    delivery_number last_redelivery_ = 0; // of a task that may have crashed a worker
 
     /// Tasks with one crash left. Each runs alone, so that it takes no other down with it.
     std::set<delivery_number> suspects_;

@@ -54,13 +54,14 @@ struct signalled {
 /// The attempt has a result. Its messages go out in this order, each kind once those before it are
 /// confirmed: a copy if it has failed, the tasks for the next queue, the reply.
 struct completing {
-    std::size_t slot = 0;
+    std::optional<std::size_t> slot = {}; // see scheduler::may_leave_slot
     task_end end = {};
     run_result result = {};
     bool has_copy = false;
     bool sends_results = false;    // the copy is confirmed, or there is none
     std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
     bool has_replied = false;
+    std::size_t bytes = 0; // the memory that its results take
 };
 /// It is being handed back to its queue.
 struct returning {};
@@ -118,6 +119,8 @@ struct task {
         };
         return std::visit(slot_of, state);
     }
+    bool is_in_progress() const { return slot() || is<state::completing>(); }
+    bool may_have_crashed() const { return facts.marks.is_redelivered || crashes.count > 0; }
     /// It has started, so it stays in this worker even if its claim is lost.
     bool is_active() const { return is_counted && !is<state::returning>(); }
     bool is_held_by_broker() const { return claim || lease != 0; }

@@ -17,7 +17,8 @@ task_history::task_history(const scheduler_options& options, std::size_t consume
       crash_limit_(options.retries.lost_run_count_max),
       acks_(consumer_count + options.queue_count()),
       finished_(finished_time_max),
-      evidence_(options.prefetches() ? crash_evidence(options.slot_count) : crash_evidence()) {}
+      evidence_(options.queue_count(),
+                options.prefetches() ? crash_evidence(options.slot_count) : crash_evidence()) {}
 
 std::deque<task_history::unproven_ack>& task_history::acks_of(const origin& from) {
     return acks_[from.consumer.value_or(consumer_count_ + from.queue)];
@@ -47,7 +48,8 @@ void task_history::on_disconnected(time_point now) {
 }
 
 void task_history::on_lost(std::deque<unproven_ack>& acks, time_point now) {
-    evidence_.on_connection_lost();
+    for (crash_evidence& each : evidence_)
+        each.on_connection_lost();
     for (const unproven_ack& each : std::exchange(acks, {}))
         if (each.task.is_certain())
             finished_.add(each.task, now);
@@ -60,7 +62,8 @@ void task_history::record_crashes(task_identity task, std::uint64_t count) {
 }
 
 crash_count task_history::count_crashes(const task_facts& delivered) {
-    const lost_run_count judged = evidence_.judge(delivered.marks, crash_limit_);
+    const lost_run_count judged =
+        evidence_[delivered.identity.queue].judge(delivered.marks, crash_limit_);
     const auto found = delivered.is_again
                            ? std::ranges::find(crashes_, delivered.identity, &crash_record::task)
                            : crashes_.end();

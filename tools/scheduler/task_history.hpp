@@ -38,8 +38,8 @@ class task_history {
     /// Call it for each delivery that is to run. A recorded count is used once.
     crash_count count_crashes(const task_facts& delivered);
     /// The same by the delivery alone, for a task that is not due yet.
-    std::uint64_t count_crashes(const crash_marks& marks) {
-        return evidence_.judge(marks, crash_limit_).count;
+    std::uint64_t count_crashes(std::size_t queue, const crash_marks& marks) {
+        return evidence_[queue].judge(marks, crash_limit_).count;
     }
 
   private:
@@ -59,8 +59,8 @@ class task_history {
     std::uint64_t crash_limit_;
     std::vector<std::deque<unproven_ack>> acks_; // by consumer, then by queue for fetched tasks
     finished_tasks finished_;
-    std::deque<crash_record> crashes_; // few, and searched only for redelivered tasks
-    crash_evidence evidence_;
+    std::deque<crash_record> crashes_;     // few, and searched only for redelivered tasks
+    std::vector<crash_evidence> evidence_; // by queue
 };
 
 } // namespace taskwire::tools::scheduling

@@ -53,7 +53,7 @@ client connections::lend_main() {
 }
 
 bool connections::may_use_main() const {
-    return !is_short_of_channels() && !may_overflow_ && tasks_.busy_count() == 0;
+    return !is_short_of_channels() && !may_overflow_ && !tasks_.has_tasks_in_progress();
 }
 
 asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) {

@@ -48,6 +48,7 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
       scheduler_(tasks),
       options_(context.options),
       log_(context.log),
+      watchdog_(context.watchdog),
       over_(over),
       ids_(ids),
       queues_(queues),
@@ -98,7 +99,7 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
     const scheduling::origin from{request.queue, request.consumer};
     if (const auto found = consumers_.find(request.consumer); found != consumers_.end())
         return found->second;
-    const queue_consumer::handlers report{
+    queue_consumer::handlers report{
         .on_taken_back = std::bind_front(&driver::on_taken_back, this, from),
         .on_unavailable = std::bind_front(report_.on_unavailable, request.queue),
         .on_open = std::bind_front(report_.on_available, request.queue),
@@ -107,6 +108,9 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
             [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); },
         .has_credit = [this, number = request.consumer] { return scheduler_.has_credit(number); },
         .awaits_deliveries = [this] { return scheduler_.awaits_deliveries(); }};
+    if (queues_.size() > 1)
+        report.check_leader =
+            std::bind_front(&fetcher::prepare_consumer, &fetchers_[request.queue]);
     return consumers_
         .try_emplace(request.consumer, strand_, over_, queues_[request.queue], from, sink_,
                      options_.when_cancelled, report)

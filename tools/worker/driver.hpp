@@ -133,6 +133,7 @@ class driver {
     scheduling::scheduler& scheduler_;
     const worker_options& options_;
     reporter& log_;
+    stop_watchdog& watchdog_;
     connections& over_;
     uuid_source& ids_;
     work_queues& queues_;

@@ -59,10 +59,13 @@ void driver::execute(const action::cancel& request) {
 }
 
 void driver::execute(const action::poll& request) {
-    spawn(fetchers_[request.queue].poll(), [this, request](const auto& counts) {
-        check_fetch_channels();
-        call(&scheduler::on_polled, request.queue, counts);
-    });
+    const std::vector<const queue_consumer*> own = consumers(request.queue);
+    const bool has_consumer = queues_.size() > 1 && !own.empty() && own.front()->is_open();
+    spawn(fetchers_[request.queue].poll(has_consumer ? own.front()->handle() : consumer{}),
+          [this, request](const auto& counts) {
+              check_fetch_channels();
+              call(&scheduler::on_polled, request.queue, counts);
+          });
 }
 
 void driver::execute(const action::fetch& request) {
@@ -106,6 +109,8 @@ void driver::execute(const action::publish& request) {
     spawn(request.message.result ? queue.results.publish(request.message, task.message, task.id)
                                  : queue.copies.publish(request.message, task.message, task.id),
           [this, number = request.number](scheduling::publish_result result) {
+              if (result == scheduling::publish_result::confirmed)
+                  watchdog_.on_confirm();
               call(&scheduler::on_published, number, result);
           });
 }

@@ -26,6 +26,7 @@ struct stop_progress {
     bool is_aborted = false; // it terminates its commands without a second signal
     std::size_t running_commands = 0;
     std::uint64_t stdout_bytes = 0; // written so far
+    std::uint64_t confirm_count = 0;
 };
 
 /// Decides when a stop is overdue. It deliberately shares no code and no state with
@@ -46,12 +47,14 @@ class stop_timer {
             deadline_ = std::min(deadline_, elapsed_ + limits_.kill_after + limits_.cleanup_time);
         if (progress.signal_count >= 3)
             deadline_ = std::min(deadline_, elapsed_ + limits_.exit_time);
-        if (progress.running_commands > 0 || progress.stdout_bytes != stdout_bytes_)
+        if (progress.running_commands > 0 || progress.stdout_bytes != last_.stdout_bytes ||
+            progress.confirm_count != last_.confirm_count)
             active_at_ = elapsed_;
-        stdout_bytes_ = progress.stdout_bytes;
+        last_ = progress;
     }
 
-    /// A stop without a deadline may last as long as a command runs or stdout is being read.
+    /// A stop without a deadline may last as long as a command runs, stdout is being read, or the
+    /// broker confirms results.
     bool is_overdue() const {
         return elapsed_ >= (deadline_ != none ? deadline_ : active_at_ + limits_.cleanup_time);
     }
@@ -63,7 +66,7 @@ class stop_timer {
     duration elapsed_{0};
     duration deadline_ = none;
     duration active_at_{0};
-    std::uint64_t stdout_bytes_ = 0;
+    stop_progress last_;
 };
 
 } // namespace taskwire::tools::worker

@@ -73,8 +73,8 @@ void stop_watchdog::watch() const {
         if (timer.is_overdue())
             exit_process();
         if (sleep_until(clock::now() + watchdog_tick))
-            timer.advance(watchdog_tick,
-                          {end_request_count(), is_aborted_, running_commands_, stdout_bytes_});
+            timer.advance(watchdog_tick, {end_request_count(), is_aborted_, running_commands_,
+                                          stdout_bytes_, confirm_count_});
     }
 }
 

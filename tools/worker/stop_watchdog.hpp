@@ -35,6 +35,7 @@ class stop_watchdog {
     void on_command_start() { ++running_commands_; }
     void on_command_end() { --running_commands_; }
     void on_stdout_written(std::uint64_t total_bytes) { stdout_bytes_ = total_bytes; }
+    void on_confirm() { ++confirm_count_; }
     /// The worker stops and terminates its commands, as after a second signal.
     void on_abort();
 
@@ -53,6 +54,7 @@ class stop_watchdog {
     std::atomic<bool> is_aborted_ = false;
     std::atomic<std::size_t> running_commands_ = 0;
     std::atomic<std::uint64_t> stdout_bytes_ = 0;
+    std::atomic<std::uint64_t> confirm_count_ = 0;
 };
 
 } // namespace taskwire::tools::worker

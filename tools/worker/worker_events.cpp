@@ -59,7 +59,7 @@ void worker::on_taken_back(std::size_t queue, const error& why, const std::strin
         if (task_id.empty())
             return say_.detail("the broker has cancelled the consumer; consuming again");
         what = {"the broker took it back before it was done",
-                "if it ran too long, raise consumer_timeout on the broker, or give --timeout"};
+                "if it ran too long, set --ack-deadline to the broker's consumer_timeout"};
     }
     on_event({.kind = scheduling::event_kind::taken_back,
               .task_id = task_id,

@@ -179,11 +179,13 @@ void conduct::see(const action::terminate& what) {
 void conduct::see(const action::settle& what) {
     delivered& known = hand_.at(what.delivery);
     // A settlement that was held back goes out, and fails, as soon as its channel is lost.
-    const bool may_await_cancel = queues_[0].is_paused || time_.now() <= queues_[0].resumed_at + 2s;
+    const bool may_await_cancel =
+        queues_[0].is_paused || time_.now() <= std::max(queues_[0].resumed_at, cancelled_at_) + 2s;
     const bool may_be_held_back = (is_draining_ || may_await_cancel || options_.prefetches()) &&
                                   std::exchange(known.lost_at, never) == time_.now();
     check(std::exchange(known.is_open, false) || may_be_held_back,
           "a delivery is settled once, while its channel lives");
+    known.must_end = known.must_end && !may_be_held_back; // only once that failure is reported
     check(!known.slot || options_.long_runs == tools::scheduling::long_run_policy::lease,
           "only a lease lets a task be acknowledged before its run has ended");
     check(!what.requeues || !known.has_copy, "a task whose copy is kept is not requeued");

@@ -51,6 +51,7 @@ class conduct {
     void see(const tools::scheduling::action::settle& what);
     void see(const tools::scheduling::action::forget& what) { hand_.erase(what.delivery); }
     void see(const tools::scheduling::action::publish& what);
+    void see(const tools::scheduling::action::cancel& /*what*/) { cancelled_at_ = time_.now(); }
     void see(const tools::scheduling::action::drain&) { is_draining_ = true; }
     void see(const tools::scheduling::task_event& event);
     void see(const auto&) const {}
@@ -115,7 +116,8 @@ class conduct {
     const tools::scheduling::scheduler_options& options_;
     const end_conduct& end_;
     std::vector<time_point> begins_;
-    time_point used_at_; ///< a slot was taken last
+    time_point cancelled_at_; ///< a consumer, last
+    time_point used_at_;      ///< a slot was taken last
     std::map<number, delivered> hand_;
     std::map<std::uint32_t, done_task> done_; ///< here
     std::vector<queue_state> queues_;

@@ -47,6 +47,13 @@ bool are_short(const std::vector<task_plan>& plans, const tools::retry_delays& r
     });
 }
 
+void add_short_backlog(std::vector<task_plan>& plans, dice& roll, time_point begin,
+                       std::size_t count) {
+    for (; count > 0; --count)
+        plans.push_back(
+            {.work = roll.between(duration{1ms}, duration{80ms}), .published_at = begin});
+}
+
 void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace) {
     for (auto& each : plans) {
         each.chained_count =

@@ -15,6 +15,10 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
 /// True if all attempts of all tasks take little time, with their delays.
 bool are_short(const std::vector<task_plan>& plans, const tools::retry_delays& retries);
 
+/// Adds enough short tasks for the consumers that bring whole batches.
+void add_short_backlog(std::vector<task_plan>& plans, dice& roll, time_point begin,
+                       std::size_t count);
+
 /// For workers with --reply and --then.
 void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace);
 

@@ -10,6 +10,10 @@ namespace {
 /// Each minimum is at least six standard deviations of 10,000 seeds below the usual share.
 constexpr auto rule_table = std::to_array<counted_rule>({
     {"a worker takes a task only when it has room for it", 70},
+    {"consumers of several queues stay within the prefetch", 0.5},
+    {"a consumer of whole batches brings only tasks that have room", 0.3},
+    {"an idle worker stops polling", 20},
+    {"a worker whose slots are busy cancels its idle consumers", 3},
     {"no slot stays idle while a queue that it may serve has a task", 80},
     {"no slot stays idle while its queue is polled at the real intervals", 8},
     {"no task starts while one of a higher queue is ready", 8},
@@ -21,11 +25,12 @@ constexpr auto rule_table = std::to_array<counted_rule>({
     {"a worker that drains neither subscribes nor fetches", 35},
     {"nothing is fetched from a paused queue", 4},
     {"weights hold across short-lived workers", 6},
-    {"a queue that has no leader does not cost the other queues their connection", 2},
+    {"a queue that has no leader does not cost the other queues their connection", 0.6},
     {"a worker knows a task that it has done lately", 0.7},
     {"a worker knows a task that it runs", 0.7},
     {"a command runs on while its task can be known again", 5},
     {"the broker keeps a task until it is over", 80},
+    {"the broker keeps a task that has left its slot until it has its results", 0.15},
     {"each attempt begins once", 80},
     {"no lease leaves a queue behind", 10},
 });

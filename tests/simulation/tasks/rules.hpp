@@ -9,6 +9,10 @@ namespace taskwire::simulation::tasks {
 enum class rule {
     // scheduling_rules
     room,
+    room_divided_prefetch,
+    room_backlog,
+    idle_worker,
+    busy_worker,
     idle_slot,
     idle_slot_real_polling,
     strict_order,
@@ -27,6 +31,7 @@ enum class rule {
     runs_on,
     // task_book
     task_is_kept,
+    kept_without_slot,
     runs_once,
     lease_is_deleted,
 };

@@ -27,6 +27,8 @@ constexpr auto idle_time_max = 250ms;
 constexpr auto lead_max = 200ms;
 /// The other queues do not wait for one that answers more slowly.
 constexpr auto slow_answer = 200ms;
+/// How long a task of an idle consumer waits for a slot before it may go back to its empty queue.
+constexpr auto unasked_wait_min = 1s;
 /// The round trips between a change in the broker and the start of a task.
 constexpr int round_trips_max = 6;
 
@@ -86,8 +88,11 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
     active_at_ = time_.now();
 }
 
-void scheduling_rules::on_poll_answered(std::size_t queue) {
+void scheduling_rules::on_poll_answered(std::size_t queue, std::uint32_t ready) {
     queue_state& of = queues_[queue];
+    of.is_empty = ready == 0;
+    if (!of.is_empty)
+        task_seen_at_ = time_.now();
     of.is_slow = time_.now() - std::exchange(of.polled_at, never) > slow_answer;
 }
 
@@ -96,6 +101,7 @@ void scheduling_rules::on_probe_answered(std::size_t queue) {
 }
 
 void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
+    check_idle_consumers();
     check_idle_slots();
     const auto size =
         std::ranges::count(hand_, slot, [](const auto& each) { return each.second.slot; });
@@ -146,6 +152,8 @@ void scheduling_rules::see(const action::subscribe& what) {
     consumer_state& consumer = consumers_[what.consumer];
     check(!consumer.is_subscribed, "a consumer is started once");
     consumer = {what.queue, what.prefetch, true, time_.now()};
+    if (has_idle_consumer(what.queue))
+        coverage_.count(rule::idle_worker);
 }
 
 void scheduling_rules::see(const action::cancel& what) {
@@ -165,14 +173,21 @@ void scheduling_rules::see(const action::cancel& what) {
     const auto& traits = host_.traits(queue);
     if (!is_draining_ && (traits.is_auto_delete || traits.expires))
         coverage_.check(rule::queue_stays, has_consumer(queue));
+    const bool may_have_credit = has_idle_consumer(queue) || is_for_backlog(consumer);
     if (!is_draining_ && !is_breaker_open(queue) && !queues_[queue].is_paused && !has_suspect())
-        coverage_.check(rule::safe_cancel, unsettled >= consumer.prefetch);
+        coverage_.check(rule::safe_cancel,
+                        unsettled >= consumer.prefetch || (may_have_credit && what.awaits_quiet));
     if (traits.has_single_active_consumer)
         coverage_.check(rule::single_active_consumer, !is_working);
 }
 
 void scheduling_rules::see(const action::poll& what) {
     queues_[what.queue].polled_at = time_.now();
+    const time_point idle_since = std::max({may_start_since(what.queue), task_seen_at_});
+    if (has_idle_consumer(what.queue) && hand_.empty() && idle_since <= time_.now())
+        coverage_.check(rule::idle_worker,
+                        time_.now() <= idle_since + 2 * options_.polling.subscribe_after +
+                                           fetch_timeout + options_.polling.idle + network_time_);
 }
 
 void scheduling_rules::see(const action::fetch& what) {
@@ -181,7 +196,8 @@ void scheduling_rules::see(const action::fetch& what) {
     check(!is_draining_, "a worker that drains fetches nothing");
     check(!queue.is_paused, "nothing is fetched from a paused queue");
     check(!traits.has_single_active_consumer, "no fetch bypasses a single active consumer");
-    check(what.count == 1 || !traits.is_auto_delete || has_consumer(what.queue),
+    check(what.count == 1 || what.uses_consumer, "basic.get takes one task");
+    check(!what.uses_consumer || !traits.is_auto_delete || has_consumer(what.queue),
           "no temporary consumer causes a queue to be deleted");
     if (what.is_probe) {
         queue.probed_at = time_.now();
@@ -208,11 +224,17 @@ void scheduling_rules::see(const action::run& what) {
         coverage_.count(rule::single_active_consumer);
     expects_suspects_ =
         options_.isolates_suspects && options_.retries.is_worn_out(what.lost_runs + 1);
-    for (auto& [which, each] : hand_)
-        if (each.slot == what.slot && which != what.task)
-            each.leave();
+    for (auto& [which, each] : hand_) {
+        if (each.slot != what.slot || which == what.task)
+            continue;
+        each.leave();
+        if (each.has_results && each.is_unsettled && options_.prefetches())
+            coverage_.count(rule::kept_without_slot);
+    }
     std::vector<number> members = what.batch;
     members.push_back(what.task);
+    const bool is_unplanned =
+        std::ranges::any_of(members, [this](number each) { return hand_.at(each).is_unplanned; });
     for (const number each : members) {
         held_task& started = hand_.at(each);
         started_count_ += started.started_at == never ? 1 : 0;
@@ -220,7 +242,8 @@ void scheduling_rules::see(const action::run& what) {
         started.is_suspect = expects_suspects_;
         started.slot = what.slot;
         started.started_at = time_.now();
-        started.is_unplanned |= is_draining_ && came_unasked(started); // it waits for no turn
+        // In a drain, a task that came unasked waits for no turn.
+        started.is_unplanned = is_unplanned || (is_draining_ && came_unasked(started));
         if (started.is_unplanned)
             unplanned_start_at_ = time_.now();
     }
@@ -233,9 +256,10 @@ void scheduling_rules::see(const action::terminate& what) {
 }
 
 void scheduling_rules::see(const action::publish& what) {
+    held_task& task = hand_.at(what.task);
+    task.has_results = what.message.result != nullptr;
     if (what.message.to != tools::scheduling::destination::work_queue)
         return;
-    held_task& task = hand_.at(what.task);
     if (!may_go_back(task))
         coverage_.check(rule::no_copy_back, false);
     task.leave();
@@ -266,6 +290,10 @@ void scheduling_rules::see(const action::forget& what) {
 
 void scheduling_rules::see(const tools::scheduling::task_event& event) {
     using enum tools::scheduling::event_kind;
+    if (event.kind == over)
+        for (auto& [which, each] : hand_)
+            each.is_over |= each.slot && !each.is_running &&
+                            (event.task_id.empty() || std::to_string(each.task) == event.task_id);
     if (event.kind != runs_already && event.kind != known_as_done)
         return;
     for (auto& [which, each] : std::views::reverse(hand_)) {
@@ -299,10 +327,28 @@ void scheduling_rules::check_room(const held_task& added) const {
         if (options_.prefetches() && (!each.is_unsettled || (each.slot && !each.is_running)))
             return false;
         if (each.slot)
-            return !each.is_unplanned || each.started_at < added.asked_at;
+            return !each.is_over && (!each.is_unplanned || each.started_at < added.asked_at);
         return each.is_waiting() && !each.is_unplanned && !came_unasked(each);
     };
     coverage_.check(rule::room, used_slot_count(counts) <= options_.prefetch / options_.batch_size);
+    if (added.from.consumer && divides_prefetch())
+        coverage_.count(rule::room_divided_prefetch);
+    if (added.from.consumer && is_for_backlog(consumers_.at(*added.from.consumer)))
+        coverage_.count(rule::room_backlog);
+}
+
+void scheduling_rules::check_idle_consumers() const {
+    const auto is_running = [](const held_task& each) { return each.is_running; };
+    if (options_.prefetches() || used_slot_count(is_running) < options_.slot_count ||
+        std::max(started_at_, input_.usable_since()) > time_.now() - lead_max)
+        return;
+    for (const auto& [which, each] : consumers_) {
+        const auto is_own = [consumer = which](const held_task& task) {
+            return task.from.consumer == consumer && task.is_unsettled;
+        };
+        if (has_idle_consumer(each.queue))
+            coverage_.check(rule::busy_worker, !each.is_subscribed || holds(is_own));
+    }
 }
 
 void scheduling_rules::check_idle_slots() const {
@@ -345,11 +391,7 @@ void scheduling_rules::check_idle_slot(std::size_t queue, time_point ready_at) c
     const auto is_delayed = [](const held_task& each) { return each.is_delayed && !each.slot; };
     if (options_.rate.interval.count() > 0 && holds(is_delayed))
         return; // such a task has reserved the next start, too
-    const auto rate_time = options_.rate.interval * static_cast<std::int64_t>(options_.batch_size);
-    time_point since =
-        std::max({ready_at, active_at_, started_at_ + rate_time, served_since(queue)});
-    for (const queue_state& each : queues_) // a probe reserves a slot
-        since = std::max(since, each.probe_ends_at);
+    const time_point since = std::max(ready_at, may_start_since(queue));
     if (since > time_.now())
         return;
     const bool polls = options_.has_several_queues() || options_.batch_size > 1;
@@ -438,8 +480,12 @@ bool scheduling_rules::has_suspect() const {
 bool scheduling_rules::may_go_back(const held_task& task) const {
     const bool is_overdue = time_.now() >= task.came_at + options_.ack_deadline * 4 / 5;
     const bool has_started = task.started_at != never;
+    const bool has_no_place_to_lose = task.from.consumer && has_idle_consumer(task.from.queue) &&
+                                      queues_[task.from.queue].is_empty &&
+                                      time_.now() >= task.came_at + unasked_wait_min;
     return is_draining_ || is_overdue || task.is_refused || (!task.slot && has_suspect()) ||
-           (!has_started && (task.is_redelivered || queues_[task.from.queue].is_paused));
+           (!has_started &&
+            (task.is_redelivered || has_no_place_to_lose || queues_[task.from.queue].is_paused));
 }
 
 bool scheduling_rules::needs_consumer(std::size_t queue) const {
@@ -448,8 +494,27 @@ bool scheduling_rules::needs_consumer(std::size_t queue) const {
            (traits.is_auto_delete && !options_.has_several_queues());
 }
 
+bool scheduling_rules::divides_prefetch() const {
+    const std::size_t share_min =
+        options_.prefetch * std::ranges::min(options_.weights) /
+        std::accumulate(options_.weights.begin(), options_.weights.end(), 0U);
+    return options_.has_several_queues() && !options_.is_strict && options_.batch_size == 1 &&
+           options_.rate.interval.count() == 0 && !options_.task_count_max &&
+           share_min >= (options_.has_buffer_slots ? 8 : options_.slot_count);
+}
+
+bool scheduling_rules::has_idle_consumer(std::size_t queue) const {
+    return options_.has_several_queues() && !divides_prefetch() && !needs_consumer(queue) &&
+           !host_.traits(queue).is_auto_delete;
+}
+
+bool scheduling_rules::is_for_backlog(const consumer_state& consumer) const {
+    return options_.batch_size > 1 && consumer.prefetch > 1 && !needs_consumer(consumer.queue);
+}
+
 bool scheduling_rules::came_unasked(const held_task& task) const {
-    return task.from.consumer && needs_consumer(task.from.queue);
+    return task.from.consumer &&
+           (needs_consumer(task.from.queue) || has_idle_consumer(task.from.queue));
 }
 
 bool scheduling_rules::has_consumer(std::size_t queue) const {
@@ -481,6 +546,14 @@ time_point scheduling_rules::served_since(std::size_t queue) const {
     const time_point relieved_at = queues_[queue].failure_count > 0 ? active_at_ : time_point{};
     return std::max({queues_[queue].changed_at, relieved_at, host_.available_since(queue),
                      input_.usable_since()});
+}
+
+time_point scheduling_rules::may_start_since(std::size_t queue) const {
+    const auto rate_time = options_.rate.interval * static_cast<std::int64_t>(options_.batch_size);
+    time_point since = std::max({active_at_, started_at_ + rate_time, served_since(queue)});
+    for (const queue_state& each : queues_) // a probe reserves a slot
+        since = std::max(since, each.probe_ends_at);
+    return since;
 }
 
 void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage) {

@@ -28,7 +28,7 @@ class scheduling_rules {
     // inputs
     void on_delivery(number which, const tools::scheduling::origin& from, const message& what,
                      bool is_probed);
-    void on_poll_answered(std::size_t queue);
+    void on_poll_answered(std::size_t queue, std::uint32_t ready);
     void on_probe_answered(std::size_t queue);
     void on_postponed(number which) { hand_.at(which).leave(); }
     void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
@@ -76,6 +76,8 @@ class scheduling_rules {
         bool is_unsettled = true;
         bool is_leased = false;
         bool is_running = false;
+        bool has_results = false;
+        bool is_over = false; ///< its acknowledgement may still wait for a cancel
         std::optional<std::size_t> slot = {};
         time_point started_at = never;
 
@@ -99,7 +101,8 @@ class scheduling_rules {
         std::uint64_t failure_count = 0;
         time_point changed_at = {};   ///< one of those three
         time_point polled_at = never; ///< while the answer is outstanding
-        bool is_slow = false; ///< its last answer was, so the worker does not wait for the next
+        bool is_slow = false;  ///< its last answer was, so the worker does not wait for the next
+        bool is_empty = false; ///< at its last poll
         time_point fetched_at = {};
         time_point probed_at = {};
         time_point probe_ends_at = {};
@@ -107,6 +110,7 @@ class scheduling_rules {
     using task_filter = std::function<bool(const held_task&)>;
 
     void check_room(const held_task& added) const;
+    void check_idle_consumers() const;
     void check_idle_slots() const;
     void check_ready_task(std::size_t queue, time_point ready_at) const;
     void check_idle_slot(std::size_t queue, time_point ready_at) const;
@@ -121,6 +125,11 @@ class scheduling_rules {
     bool may_go_back(const held_task& task) const;
     /// Such a queue has a consumer whatever the worker's room is.
     bool needs_consumer(std::size_t queue) const;
+    /// Each of several queues has a consumer with its share of the prefetch.
+    bool divides_prefetch() const;
+    /// Such a queue has a consumer only while it is empty and a slot is spare.
+    bool has_idle_consumer(std::size_t queue) const;
+    bool is_for_backlog(const consumer_state& consumer) const;
     bool came_unasked(const held_task& task) const;
     bool has_consumer(std::size_t queue) const;
     bool is_breaker_open(std::size_t queue) const;
@@ -128,6 +137,8 @@ class scheduling_rules {
     bool is_served(std::size_t queue) const;
     /// Since when the worker can and may take a task of that queue; in the future if it cannot.
     time_point served_since(std::size_t queue) const;
+    /// The same, but not before the worker's last change, or before its rate allows a start.
+    time_point may_start_since(std::size_t queue) const;
 
     const timeline& time_;
     rule_coverage& coverage_;
@@ -143,6 +154,7 @@ class scheduling_rules {
     std::uint64_t started_count_ = 0; ///< for --max-tasks
     time_point started_at_ = {};
     time_point unplanned_start_at_ = {};
+    time_point task_seen_at_ = {}; ///< by a poll
     /// The last task to start was a suspect, so the worker takes one task at a time.
     bool expects_suspects_ = false;
     bool is_draining_ = false;

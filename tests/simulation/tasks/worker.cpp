@@ -134,7 +134,7 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
         .lease = what.lease,
         .fits_batch = book_.plan(what.task).fits_batch,
         .wants_reply = book_.plan(what.task).wants_reply,
-        .extends_timeout = by.from.consumer && options_.has_command};
+        .extends_timeout = extends_timeout(by)};
     if (what.not_before) {
         const auto by_clock =
             std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error);
@@ -195,7 +195,7 @@ void worker::judge_quiet() {
 bool worker::takes_tasks() const {
     const auto is_cancelling = [](const auto& each) { return each.second.is_cancelling; };
     return options_.scheduling.has_several_queues() || rules_.consumer_count() > 0 ||
-           fetch_count_ > 0 || std::ranges::any_of(consumers_, is_cancelling);
+           request_count_ > 0 || std::ranges::any_of(consumers_, is_cancelling);
 }
 
 bool worker::is_at_rest() const {

@@ -77,6 +77,7 @@ class worker {
         line* over = nullptr;
         broker::session session = 0; ///< 0: none
         tools::scheduling::origin from = {};
+        bool has_consumer = false; ///< perhaps a temporary one
     };
     struct taken_task {
         message what;
@@ -120,6 +121,9 @@ class worker {
     void consume(std::size_t number);
     task_channel channel_for(const tools::scheduling::action::fetch& what);
     broker::consumer receiver(const task_channel& on);
+    bool extends_timeout(const task_channel& on) const {
+        return on.has_consumer && options_.has_command;
+    }
     void on_unsubscribed(std::size_t number);
     void on_overdue(const task_channel& on);
     void on_deleted(const task_channel& on);
@@ -178,7 +182,7 @@ class worker {
     tools::scheduling::reader_state reader_;
     std::optional<time_point> idle_since_;
     std::uint64_t last_number_ = 0;
-    std::size_t fetch_count_ = 0; ///< in flight
+    std::size_t request_count_ = 0; ///< polls and fetches in flight
     time_point scheduler_armed_for_ = never;
     time_point lifecycle_armed_for_ = never;
     bool is_reader_stalled_ = false; ///< for good

@@ -61,7 +61,7 @@ void worker::set_paused(std::size_t queue, bool is_paused) {
 // --- consumers
 
 void worker::execute(const action::subscribe& what) {
-    consumers_[what.consumer] = {.channel = {&input_, 0, {what.queue, what.consumer}},
+    consumers_[what.consumer] = {.channel = {&input_, 0, {what.queue, what.consumer}, true},
                                  .prefetch = what.prefetch,
                                  .is_wanted = true};
     consume(what.consumer);
@@ -74,7 +74,6 @@ void worker::consume(std::size_t number) {
     own.channel.session = input_.open_channel();
     broker::consumer request = receiver(own.channel);
     request.prefetch_count = own.prefetch;
-    request.may_time_out = !options_.is_broker_patient || !options_.has_command;
     input_.send([&host = host_, session = own.channel.session, request] {
         host.consume(session, request);
     });
@@ -84,7 +83,10 @@ broker::consumer worker::receiver(const task_channel& on) {
     const auto back = on.over->way_back();
     return {[=, this](const delivery& next) { back([=, this] { on_delivery(on, next); }); },
             [=, this] { back([=, this] { on_overdue(on); }); },
-            [=, this] { back([=, this] { on_deleted(on); }); }, on.from.queue};
+            [=, this] { back([=, this] { on_deleted(on); }); },
+            on.from.queue,
+            1,
+            !options_.is_broker_patient || !extends_timeout(on)};
 }
 
 /// Deliveries that cross the cancel come before its answer.
@@ -151,10 +153,12 @@ void worker::reopen_later(std::size_t queue) {
 // --- polls and fetches
 
 void worker::execute(const action::poll& what) {
+    ++request_count_;
     const auto counts = std::make_shared<tools::queue_counts>();
     input_.call([&host = host_, counts, what] { *counts = host.count(what.queue); },
                 [=, this](bool is_answered) {
-                    rules_.on_poll_answered(what.queue);
+                    --request_count_;
+                    rules_.on_poll_answered(what.queue, counts->ready);
                     scheduler_.on_polled(what.queue,
                                          is_answered ? std::optional(*counts) : std::nullopt,
                                          self_.now());
@@ -167,8 +171,8 @@ worker::task_channel worker::channel_for(const action::fetch& what) {
     task_channel& usual = fetch_channels_[what.queue];
     if (over.session() == 0)
         return {&over};
-    if (what.is_probe || what.count > 1)
-        return {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
+    if (what.is_probe || what.uses_consumer)
+        return {&over, over.open_channel(), {what.queue, {}, ++last_number_}, what.uses_consumer};
     if (usual.session == 0)
         usual = {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
     return usual;
@@ -176,9 +180,9 @@ worker::task_channel worker::channel_for(const action::fetch& what) {
 
 /// Without a leader a probe fails after a while, and any other fetch costs the connection.
 void worker::execute(const action::fetch& what) {
-    ++fetch_count_;
+    ++request_count_;
     const auto finish = [this, what](std::optional<std::uint32_t> ready) {
-        --fetch_count_;
+        --request_count_;
         if (what.is_probe)
             rules_.on_probe_answered(what.queue);
         scheduler_.on_fetched(what, ready, self_.now());
@@ -199,7 +203,7 @@ void worker::execute(const action::fetch& what) {
     };
     on.over->call(request, [=, this](bool is_answered) {
         if (!is_answered || *ready)
-            return finish(is_answered && what.count == 1 ? *ready : std::nullopt);
+            return finish(is_answered && !what.uses_consumer ? *ready : std::nullopt);
         if (!what.is_probe) {
             input_.cut(0s, 0s);
             return finish({});

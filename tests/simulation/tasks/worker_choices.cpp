@@ -26,11 +26,14 @@ void draw_scheduling(worker_options& own, dice& roll) {
         scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
 }
 
-void leave_out_command(worker_options& own) {
+void leave_out_command(worker_options& own, bool has_large_buffer) {
     auto& scheduling = own.scheduling;
     own.has_command = scheduling.isolates_suspects = false;
     scheduling.long_runs = tools::scheduling::long_run_policy::ignore;
     scheduling.consumer_count = scheduling.batch_size = 1;
+    scheduling.has_buffer_slots = true;
+    if (has_large_buffer)
+        scheduling.slot_count = 100;
     if (scheduling.rate.interval.count() > 0)
         scheduling.slot_count = 1;
     scheduling.prefetch = scheduling.slot_count;

@@ -8,7 +8,7 @@ namespace taskwire::simulation::tasks {
 /// Several queues, a rate, batches.
 void draw_scheduling(worker_options& own, dice& roll);
 /// As make_scheduler_options does.
-void leave_out_command(worker_options& own);
+void leave_out_command(worker_options& own, bool has_large_buffer);
 /// Likewise for --stay-open, with or without --prefetch.
 void stay_open(worker_options& own, dice& roll);
 /// The ends that its options ask for.

@@ -50,7 +50,7 @@ class task_world {
             scheduling.retries.at_end = tools::scheduling::failure_action::drop;
         draw_scheduling(options_, roll);
         if (!has_thief_ && roll.chance(15))
-            leave_out_command(options_);
+            leave_out_command(options_, seed % 2 == 0);
         else if (seed % 5 == 2)
             stay_open(options_, roll);
         options_.counts_deliveries = roll.chance(50);
@@ -61,8 +61,13 @@ class task_world {
                                        may_end(), scheduling.weights.size());
         if (options_.has_command && scheduling.batch_size == 1 && seed % 4 == 3)
             tasks::add_results(plans, roll, is_peace());
+        if (scheduling.batch_size > 1 && scheduling.prefetch <= 8 &&
+            !scheduling.has_several_queues() && seed % 3 == 0)
+            tasks::add_short_backlog(plans, roll, all_.time.now(), 8 * scheduling.prefetch);
         if (tasks::are_short(plans, scheduling.retries.delays))
             scheduling.polling = {}; // the real intervals are affordable
+        if (seed % 11 < 5) // a worker probes its empty queues only until it subscribes to them
+            scheduling.polling.subscribe_after = 1min;
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
         const bool has_pause = seed % 7 == 4;

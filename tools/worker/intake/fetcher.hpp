@@ -34,18 +34,22 @@ class fetcher {
           on_failed_(std::move(on_failed)),
           from_{.queue = number} {}
 
-    /// Returns nothing if it has failed.
-    asio::awaitable<std::optional<queue_counts>> poll();
+    /// Returns nothing if it has failed. Rather than open a channel, it uses that of `standing`,
+    /// unless that is null.
+    asio::awaitable<std::optional<queue_counts>> poll(consumer standing = {});
     /// Returns how many tasks are left in the queue, if the broker has said so.
     asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
+    /// Probes a queue that may have no leader, and returns false if that fails. It also lets its
+    /// own channel close, which a queue with a consumer does not need.
+    asio::awaitable<bool> prepare_consumer();
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
 
   private:
     asio::awaitable<channel> usual_channel();
-    asio::awaitable<std::optional<channel>> probe_channel();
+    asio::awaitable<std::optional<std::uint32_t>> probe(scheduling::origin from);
     asio::awaitable<std::uint32_t> get(channel on, scheduling::origin from);
-    asio::awaitable<void> fetch_in_bulk(std::size_t count, scheduling::origin from);
+    asio::awaitable<void> consume(std::size_t count, scheduling::origin from);
     scheduling::origin new_origin(bool is_probe = false) {
         return {from_.queue, {}, ++channel_count_, is_probe};
     }

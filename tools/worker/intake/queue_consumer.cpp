@@ -35,6 +35,15 @@ asio::awaitable<bool> is_empty_for(consumer on, std::string queue) {
     co_return counts.ready == 0 && counts.consumers > 0;
 }
 
+asio::awaitable<bool> may_lack_leader_for(consumer on, std::string queue) {
+    try {
+        const queue_counts counts = co_await read_queue_counts(on, queue);
+        co_return may_lack_leader(counts);
+    } catch (const error&) {
+        co_return false; // there is no channel, so nothing is left to cancel
+    }
+}
+
 } // namespace
 
 /// While the queue has messages, one of them is on its way here. When it has none, that may still
@@ -173,6 +182,13 @@ asio::awaitable<void> queue_consumer::recover(error interruption) {
 
 asio::awaitable<void> queue_consumer::open_when_available() {
     while (is_wanted()) {
+        if (report_.check_leader) {
+            const bool may_consume = co_await report_.check_leader();
+            if (!may_consume)
+                co_await pause_after(proto::interruption::away);
+            if (!may_consume || !is_wanted())
+                continue;
+        }
         std::optional<error> refusal;
         try {
             co_await open();
@@ -209,6 +225,12 @@ void queue_consumer::cancel(bool awaits_quiet) {
 asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation) {
     const auto is_current = [&] { return is_open() && generation == generation_; };
     const std::function<bool()> may_receive = [&] { return is_current() && report_.has_credit(); };
+    for (wake_up pause(strand_); report_.check_leader && may_recover_ && may_receive();) {
+        const bool is_leaderless = co_await may_lack_leader_for(consumer_, queue_.name);
+        if (!is_leaderless)
+            break;
+        co_await pause.wait_for(unavailable_pause_max);
+    }
     co_await await_quiet(consumer_, queue_.name, may_receive, report_.awaits_deliveries);
     if (is_current())
         send_cancel();

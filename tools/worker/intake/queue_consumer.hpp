@@ -44,6 +44,9 @@ class queue_consumer {
         /// See the scheduler's functions of these names.
         std::function<bool()> has_credit;
         std::function<bool()> awaits_deliveries;
+        /// Set if other queues share the connection, which a consume or a cancel would close if it
+        /// found no leader. See fetcher::prepare_consumer.
+        std::function<asio::awaitable<bool>()> check_leader = {};
     };
 
     queue_consumer(const strand& executor, connections& over, work_queue& queue,
@@ -68,6 +71,7 @@ class queue_consumer {
     asio::awaitable<void> close();
 
     std::size_t queue() const { return from_.queue; }
+    const consumer& handle() const { return consumer_; }
     bool is_wanted() const { return life_.wants(aim::consume); }
     bool is_open() const { return life_.is(state::consuming); }
     bool is_running() const { return is_running_; }

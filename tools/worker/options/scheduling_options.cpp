@@ -309,6 +309,7 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         result.weights.push_back(each.weight);
     if (from.runner() == runner_kind::print) { // each body on its way to stdout is a run
         result.slot_count = result.prefetch = from.prefetch_count;
+        result.has_buffer_slots = true;
         result.isolates_suspects = false;
         result.long_runs = long_run_policy::ignore;
     } else { // a consumer for each slot, so that a late acknowledgement costs only its own task

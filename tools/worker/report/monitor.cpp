@@ -302,7 +302,7 @@ void monitor::report() {
     if (connection_.is_in_outage())
         manager_.on_outage();
     manager_.report(phase_, problem.empty() ? status(plain_width) : problem,
-                    driver_.tasks().busy_count() > 0);
+                    driver_.tasks().has_tasks_in_progress());
     next_report_.expires_after(manager_.interval());
     next_report_.async_wait([this](std::error_code replaced) {
         if (!replaced)
