@@ -194,7 +194,9 @@ bool scheduler::is_surplus(const task& which) const {
 /// Hands back the tasks that a drain or a pause leaves over, or that a suspect could take down.
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
-    const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_);
+    // A run that kills the worker during a hand-back would double all prefetched tasks.
+    const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_) &&
+                            (!options_.prefetches() || slots_.busy_count() == 0);
     if ((!drain_.is_on && !clears_way && !is_any_paused()) || awaits_quiet())
         return;
     const auto must_go = [&](const task& each) {

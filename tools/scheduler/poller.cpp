@@ -293,8 +293,9 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
         }
         const queue_capacity& own = room.queues[queue];
         const source& of = sources_[queue];
-        const std::uint64_t space = saturating_sub(of.gap + slots_[queue].granted * own.batch_size,
-                                                   own.needs_turn ? own.held : 0);
+        const std::uint64_t granted = of.gap + slots_[queue].granted * own.batch_size;
+        const std::uint64_t space = saturating_sub(granted, own.needs_turn ? own.held : 0);
+        task_limit = saturating_sub(task_limit, granted - space);
         const std::uint64_t wanted = std::min({space, of.takeable, task_limit});
         task_limit -= wanted;
         // A probe's task would be taken for this fetch's, and release the slot reserved for it.

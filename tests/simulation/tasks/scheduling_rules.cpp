@@ -326,6 +326,8 @@ void scheduling_rules::check_room(const held_task& added) const {
         // the acknowledgements of ended runs are gathered for a moment.
         if (options_.prefetches() && (!each.is_unsettled || (each.slot && !each.is_running)))
             return false;
+        if (divides_prefetch() && each.from.consumer.has_value() != added.from.consumer.has_value())
+            return false; // a special queue is polled beside the consumers
         if (each.slot)
             return !each.is_over && (!each.is_unplanned || each.started_at < added.asked_at);
         return each.is_waiting() && !each.is_unplanned && !came_unasked(each);

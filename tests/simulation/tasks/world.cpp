@@ -357,6 +357,9 @@ std::span<const regression> regressions() {
         regression{75902763616557, "a channel closed while the ack of a leased task waited"},
         regression{12948, "a probe that failed late restarted the wait for a batch"},
         regression{217498, "a probe's task released the slot that was reserved for a fetch"},
+        regression{321397, "crashes multiplied the tasks that made way for a suspect"},
+        regression{385152, "a fetch used up --max-tasks although a higher task was waiting"},
+        regression{226554, "a task that needed a turn hid a delayed one from the room"},
         regression{2438856272364859, "a task that timed out after its run was rerun for ever"}};
     return found;
 }
