@@ -1,7 +1,6 @@
 #include <taskwire/detail/rpc_core.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
 #include <taskwire/detail/channel_core.hpp>
@@ -30,7 +29,7 @@ std::shared_ptr<rpc_core> rpc_core::open(const std::shared_ptr<consumer_core>& c
 }
 
 rpc_core::rpc_core(std::shared_ptr<consumer_core> consumer, const rpc_options& options)
-    : consumer_(std::move(consumer)), options_(options), timer_(get_strand()) {}
+    : consumer_(std::move(consumer)), options_(options), calls_(get_strand()) {}
 
 void rpc_core::bind(std::shared_ptr<channel_core> channel) {
     channel_ = std::move(channel);
@@ -49,20 +48,15 @@ void rpc_core::call(outgoing request, std::chrono::milliseconds longest, operati
     const auto size = request.body().size();
     if (waiting_bytes_ != 0 && waiting_bytes_ + size > options_.waiting_bytes_max)
         return done(failure_with(errc::window_full, "see rpc_options::waiting_bytes_max"), {});
-    const auto id = ++last_id_;
-    const auto deadline = deadline_after(longest);
-    calls_.emplace(id, pending{deadline, operation, std::move(done), std::move(request)});
+    calls_.add({deadline_after(longest), operation, std::move(done), std::move(request)});
     waiting_bytes_ += size;
-    deadlines_.emplace(deadline, id);
-    if (operation != 0)
-        cancellable_.emplace(operation, id);
-    arm_timer();
+    calls_.watch_deadlines(*this, &rpc_core::expire);
     send_waiting();
 }
 
 void rpc_core::send_waiting() {
     while (true) {
-        const auto next = calls_.upper_bound(last_sent_);
+        const auto next = calls_.find_after(last_sent_);
         if (next == calls_.end() || !channel_ || !channel_->is_writable(options_.unsent_bytes_max))
             return;
         last_sent_ = next->first;
@@ -90,11 +84,8 @@ failure rpc_core::send(call_id id, pending& which) {
 }
 
 rpc_core::call_map::iterator rpc_core::find_sent(const spec::basic::properties& answer) {
-    const auto text = answer.correlation_id.value_or("");
-    const char* const last = text.data() + text.size();
-    call_id id = 0;
-    const bool is_number = std::from_chars(text.data(), last, id).ptr == last;
-    return is_number && is_sent(id) ? calls_.find(id) : calls_.end();
+    const auto found = calls_.find_correlated(answer.correlation_id.value_or(""));
+    return found != calls_.end() && is_sent(found->first) ? found : calls_.end();
 }
 
 void rpc_core::on_reply(delivery reply) {
@@ -124,15 +115,13 @@ void rpc_core::on_closed() {
 }
 
 void rpc_core::end(const failure& why) {
-    timer_.cancel();
+    calls_.stop_watching();
     while (!calls_.empty())
         complete(calls_.begin(), why);
 }
 
 void rpc_core::complete(call_map::iterator which, const failure& what, delivery reply) {
-    auto& [id, ended] = *which;
-    deadlines_.erase({ended.deadline, id});
-    cancellable_.erase(ended.operation);
+    pending& ended = which->second;
     waiting_bytes_ -= ended.request.body().size();
     auto done = std::move(ended.done);
     calls_.erase(which);
@@ -140,31 +129,14 @@ void rpc_core::complete(call_map::iterator which, const failure& what, delivery 
     close_if_unused();
 }
 
-/// One timer for all calls. One that fires too early finds the later deadline.
-void rpc_core::arm_timer() {
-    if (deadlines_.empty() || armed_for_ <= deadlines_.begin()->first)
-        return;
-    armed_for_ = deadlines_.begin()->first;
-    timer_.expires_at(armed_for_);
-    timer_.async_wait([weak = weak_from_this()](std::error_code stopped) {
-        if (const auto self = weak.lock(); self && !stopped)
-            self->expire();
-    });
-}
-
-void rpc_core::expire() {
-    armed_for_ = never;
-    for (const auto instant = now(); !deadlines_.empty() && deadlines_.begin()->first <= instant;) {
-        const auto id = deadlines_.begin()->second;
-        complete(calls_.find(id),
-                 failure_with(errc::call_timed_out, is_sent(id) ? "" : "the request was not sent"));
-    }
-    arm_timer();
+void rpc_core::expire(call_map::iterator late) {
+    complete(late, failure_with(errc::call_timed_out,
+                                is_sent(late->first) ? "" : "the request was not sent"));
 }
 
 void rpc_core::cancel(operation_id operation) {
-    if (const auto found = cancellable_.find(operation); found != cancellable_.end())
-        complete(calls_.find(found->second), {make_error_code(asio::error::operation_aborted)});
+    if (const auto found = calls_.find_operation(operation); found != calls_.end())
+        complete(found, {make_error_code(asio::error::operation_aborted)});
     else
         consumer_->cancel(operation);
 }
@@ -187,8 +159,6 @@ void rpc_core::close_if_unused() {
 
 void rpc_core::abandon() {
     calls_.clear();
-    deadlines_.clear();
-    cancellable_.clear();
 }
 
 } // namespace taskwire::detail

@@ -1,13 +1,8 @@
 #pragma once
 
-#include <map>
 #include <memory>
-#include <memory_resource>
-#include <set>
-#include <utility>
 
-#include <asio/steady_timer.hpp>
-
+#include <taskwire/detail/call_table.hpp>
 #include <taskwire/detail/consumer_core.hpp>
 #include <taskwire/detail/outgoing.hpp>
 #include <taskwire/rpc_options.hpp>
@@ -52,14 +47,13 @@ class rpc_core : public std::enable_shared_from_this<rpc_core> {
     void end(const failure& why);
 
   private:
-    using call_id = std::uint64_t; ///< ascends; in decimal it is the correlation id
     struct pending {
         time_point deadline;
         operation_id operation = 0;
         delivery_callback done;
         outgoing request; ///< until it is sent
     };
-    using call_map = std::pmr::map<call_id, pending>;
+    using call_map = call_table<pending>;
 
     void send_waiting();
     failure send(call_id id, pending& which);
@@ -67,22 +61,15 @@ class rpc_core : public std::enable_shared_from_this<rpc_core> {
     call_map::iterator find_sent(const spec::basic::properties& answer);
     void complete(call_map::iterator which, const failure& what, delivery reply = {});
     void close_if_unused();
-    void arm_timer();
-    void expire();
+    void expire(call_map::iterator late);
 
     std::shared_ptr<consumer_core> consumer_;
     rpc_options options_;
     std::shared_ptr<channel_core> channel_; ///< nullptr while there is none
     std::shared_ptr<void> held_;            ///< since the last handle is gone
     bool is_released_ = false;
-    asio::steady_timer timer_;
-    time_point armed_for_ = never;
 
-    std::pmr::unsynchronized_pool_resource nodes_;
-    call_map calls_{&nodes_};
-    std::pmr::set<std::pair<time_point, call_id>> deadlines_{&nodes_};
-    std::pmr::map<operation_id, call_id> cancellable_{&nodes_};
-    call_id last_id_ = 0;
+    call_map calls_;
     call_id last_sent_ = 0;
     std::size_t waiting_bytes_ = 0;
 };

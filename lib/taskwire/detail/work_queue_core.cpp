@@ -1,6 +1,5 @@
 #include <taskwire/detail/work_queue_core.hpp>
 
-#include <charconv>
 #include <functional>
 
 #include <taskwire/detail/channel_core.hpp>
@@ -61,7 +60,7 @@ work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string
       messages_({.queue = topology_.queue()},
                 std::bind_front(&work_queue_topology::choose_delay_queue, &topology_)),
       backoff_timer_(get_strand()),
-      deadline_timer_(get_strand()) {}
+      tasks_(get_strand()) {}
 
 void work_queue_core::open(operation_id operation, result_callback done) {
     if (const auto fault = topology_.check_name())
@@ -87,15 +86,10 @@ void work_queue_core::start(task_request request, operation_id operation, result
             failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
     if (request.id.empty())
         request.id = uuids_.next();
-    const auto number = ++last_number_;
     const auto deadline = deadline_after(request.timeout_or(options_.timeout));
-    tasks_.emplace(number, pending_task{std::move(request), deadline, operation, std::move(done)});
+    unsent_.insert(tasks_.add({std::move(request), deadline, operation, std::move(done)}));
     unconfirmed_bytes_ += size;
-    unsent_.insert(number);
-    deadlines_.emplace(deadline, number);
-    if (operation != 0)
-        cancellable_.emplace(operation, number);
-    arm_timer();
+    tasks_.watch_deadlines(*this, &work_queue_core::expire);
     advance();
 }
 
@@ -247,12 +241,7 @@ void work_queue_core::on_replies(const failure& what, const delivery& first) {
 /// A reply can come twice, after its call's timeout, or before its task's confirm.
 void work_queue_core::accept(const delivery& reply) {
     replies_->settle(reply.channel(), spec::basic::ack{reply.delivery_tag()});
-    const auto text = reply.properties().correlation_id.value_or("");
-    const char* const last = text.data() + text.size();
-    task_number number = 0;
-    if (std::from_chars(text.data(), last, number).ptr != last)
-        return;
-    const auto found = tasks_.find(number);
+    const auto found = tasks_.find_correlated(reply.properties().correlation_id.value_or(""));
     if (found != tasks_.end() && found->second.request.operation == task_request::kind::call)
         complete(found, {}, {found->second.request.id, reply});
 }
@@ -262,8 +251,6 @@ void work_queue_core::accept(const delivery& reply) {
 void work_queue_core::complete(task_map::iterator which, const failure& what, task_result result) {
     auto& [number, task] = *which;
     unsent_.erase(number);
-    deadlines_.erase({task.deadline, number});
-    cancellable_.erase(task.operation);
     unconfirmed_bytes_ -= task.request.body.size();
     auto done = std::move(task.done);
     tasks_.erase(which);
@@ -295,36 +282,21 @@ void work_queue_core::fail_calls(const failure& why) {
             fail(each, why);
 }
 
-/// One timer for all operations. One that fires too early finds the later deadline.
-void work_queue_core::arm_timer() {
-    if (deadlines_.empty() || armed_for_ <= deadlines_.begin()->first)
-        return;
-    armed_for_ = deadlines_.begin()->first;
-    deadline_timer_.expires_at(armed_for_);
-    deadline_timer_.async_wait(deferred(&work_queue_core::expire));
-}
-
-void work_queue_core::expire(std::error_code stopped) {
-    if (stopped)
-        return;
-    armed_for_ = never;
+void work_queue_core::expire(task_map::iterator late) {
     const std::string name = "'" + printable(topology_.queue()) + "'";
-    for (const auto instant = now(); !deadlines_.empty() && deadlines_.begin()->first <= instant;) {
-        const auto late = tasks_.find(deadlines_.begin()->second);
-        if (late->second.arrived == arrival::confirmed)
-            fail(late, failure_with(errc::call_timed_out, "raise the timeout, or check that " +
-                                                              name + " has workers with --reply"));
-        else
-            fail(late,
-                 failure_with(errc::request_timed_out, "the broker or queue " + name +
-                                                           " is unavailable, blocked or too slow"));
-    }
-    arm_timer();
+    if (late->second.arrived == arrival::confirmed)
+        fail(late, failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
+                                                          " has workers with --reply"));
+    else
+        fail(late,
+             failure_with(errc::request_timed_out,
+                          "the broker or queue " + name + " is unavailable, blocked or too slow"));
+    advance();
 }
 
 void work_queue_core::cancel(operation_id operation) {
-    if (const auto found = cancellable_.find(operation); found != cancellable_.end())
-        fail(tasks_.find(found->second), {make_error_code(asio::error::operation_aborted)});
+    if (const auto found = tasks_.find_operation(operation); found != tasks_.end())
+        fail(found, {make_error_code(asio::error::operation_aborted)});
     else
         close_waiters_.cancel(operation);
     advance();
@@ -377,7 +349,7 @@ void work_queue_core::end(const failure& why) {
         return;
     refusal_ = why;
     backoff_timer_.cancel();
-    deadline_timer_.cancel();
+    tasks_.stop_watching();
     while (!tasks_.empty())
         fail(tasks_.begin(), why);
     close_waiters_.complete_all({});
@@ -387,7 +359,7 @@ void work_queue_core::end(const failure& why) {
 /// none.
 void work_queue_core::abandon() {
     state_ = state::closed;
-    const auto dropped = std::exchange(tasks_, {});
+    tasks_.clear();
     close_waiters_.abandon();
 }
 

@@ -1,6 +1,5 @@
 #pragma once
 
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -8,6 +7,7 @@
 
 #include <asio/steady_timer.hpp>
 
+#include <taskwire/detail/call_table.hpp>
 #include <taskwire/detail/client_core.hpp>
 #include <taskwire/detail/work_queue_topology.hpp>
 
@@ -41,7 +41,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
   private:
     friend class loops<work_queue_core>;
-    using task_number = std::uint64_t; ///< ascends; in decimal it is the correlation id
+    using task_number = call_id;
     enum class state { open, closing, closed };
     /// What is known about a task's arrival in its queue.
     enum class arrival { none, unknown, confirmed };
@@ -55,7 +55,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         arrival arrived = arrival::none;
         bool is_repeated = false;
     };
-    using task_map = std::map<task_number, pending_task>;
+    using task_map = call_table<pending_task>;
 
     template <class Member, class... Bound>
     auto deferred(Member member, Bound... bound);
@@ -81,8 +81,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void complete(task_map::iterator which, const failure& what, task_result result = {});
     void fail(task_map::iterator which, const failure& why);
     void fail_calls(const failure& why);
-    void arm_timer();
-    void expire(std::error_code stopped);
+    void expire(task_map::iterator late);
 
     void close_when_idle(operation_id operation, close_callback done);
     void shut_down();
@@ -105,12 +104,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     task_map tasks_;
     std::set<task_number> unsent_;
-    std::set<std::pair<time_point, task_number>> deadlines_;
-    std::map<operation_id, task_number> cancellable_;
-    task_number last_number_ = 0;
     std::size_t unconfirmed_bytes_ = 0;
-    asio::steady_timer deadline_timer_;
-    time_point armed_for_ = never;
 
     state state_ = state::open;
     failure refusal_ = failure_with(errc::channel_closed, "the work queue is closed");
