@@ -55,7 +55,7 @@ struct work_queue::state : detail::blocking_member<detail::work_queue_core> {
     /// Nobody can get the result of a call any more.
     ~state() {
         const detail::shared_loop::visit locked{context->loop};
-        core().close(0, [](const failure&) {});
+        core().detach_calls();
     }
 };
 

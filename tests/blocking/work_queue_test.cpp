@@ -6,7 +6,7 @@
 
 #include <taskwire/work_queue.hpp>
 
-#include "support.hpp"
+#include "played.hpp"
 
 /// Both kinds of `work_queue` on the RabbitMQ of $AMQP_URL. The test takes the worker's part, to
 /// choose when and what it replies; tools/worker_library_test.py has real workers.
@@ -143,6 +143,8 @@ TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error"
     CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, name); }), ".create = true"));
     const auto tasks = open({.create = true});
     remove(name);
+    CHECK(thrown_by([&] { return tasks.submit("", {.delay = 1s}); }).code() ==
+          reply_code::not_found);
     const auto why = thrown_by([&] { return tasks.submit(""); });
     CHECK(why.code() == reply_code::not_found);
     CHECK(says(why, "was not submitted"));
@@ -153,7 +155,9 @@ TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error"
 TEST_CASE_FIXTURE(with_work_queue, "a full work queue is an error") {
     const auto tasks = open({}, table{{"x-max-length", 1}, {"x-overflow", "reject-publish"}});
     tasks.submit("");
-    CHECK(thrown_by([&] { return tasks.call(""); }).code() == errc::nacked);
+    const auto why = thrown_by([&] { return tasks.call(""); });
+    CHECK(why.code() == errc::nacked);
+    CHECK(says(why, "queue '" + name + "' may be full"));
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a delay queue with other arguments is not used") {
@@ -178,6 +182,8 @@ TEST_CASE_FIXTURE(with_work_queue, "a deleted reply queue fails only the calls i
 TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects no other") {
     for (const auto& bad : {std::string{}, std::string(213, 'q')})
         CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, bad); }), "1 to 212"));
+    CHECK(says(thrown_by([&] { return open({.timeout = 0s}); }), "must be positive"));
+    CHECK(says(thrown_by([&] { return open({.task_count_max = 0}); }), "must be positive"));
     const auto tasks = open();
     const table copy_to{{"CC", "ann@example.org"}};
     using clock = std::chrono::system_clock;
@@ -214,6 +220,12 @@ TEST_CASE_FIXTURE(with_work_queue,
     }
     CHECK(take().body() == "last");
     CHECK_FALSE(reply(task, ""));
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a call whose result nobody waits for is still submitted") {
+    static_cast<void>(open().start_call("wanted"));
+    own = {};
+    CHECK(take().body() == "wanted");
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a work queue ends with its client") {
@@ -288,6 +300,29 @@ TEST_CASE_FIXTURE(with_work_queue, "a call on Asio outlives its handles") {
 
 TEST_SUITE_END();
 TEST_SUITE_BEGIN("scripted");
+
+TEST_CASE("a work queue says why a task is late, and closes without the broker") {
+    client_options options;
+    options.connect.protocol.request_timeout = 1h;
+    played with{{}, options};
+    auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
+    const auto side = with.far.open_channel();
+    with.far.expect<spec::queue::declare>();
+    with.far.send(side, spec::queue::declare_ok{});
+    with.far.expect<spec::channel::close>();
+    with.far.send(side, spec::channel::close_ok{});
+    played::accept_publisher(with.far);
+    const auto tasks = opening.get();
+    std::string_view cause = "the broker has an alarm, or queue 'q'";
+    SUBCASE("if the broker is silent") {}
+    SUBCASE("if the connection is lost") {
+        with.far.reset();
+        with.far = with.listener.accept();
+        cause = "there is no connection (";
+    }
+    CHECK(says(thrown_by([&] { return tasks.call("", {.timeout = 10ms}); }), cause));
+    CHECK_NOTHROW(tasks.close());
+}
 
 TEST_CASE("only a call's default timeout includes its delay") {
     using request = detail::task_request;

@@ -15,14 +15,16 @@ constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minu
 constexpr consumer_options reply_consuming{.prefetch_count = 1'000,
                                            .on_overflow = on_overflow::stop_reading,
                                            .on_cancel = on_cancel::consume_again};
+/// How long closing waits for the broker after the last task. During an alarm no answer comes.
+constexpr std::chrono::seconds cleanup_timeout{5};
 
-failure explain_unconfirmed(const publish_outcome& outcome) {
+failure explain_unconfirmed(const publish_outcome& outcome, const std::string& target) {
     if (outcome.what() == publish_outcome::kind::nacked)
-        return failure_with(outcome.code(), "the queue may be full");
+        return failure_with(outcome.code(), "queue '" + printable(target) + "' may be full");
     if (outcome.what() == publish_outcome::kind::returned)
-        return failure_with(
-            outcome.code(),
-            "the queue or its delay queue is missing; check with `taskwire topology`");
+        return failure_with(outcome.code(),
+                            "there is no queue '" + printable(target) +
+                                "'; if this user may not create it, see `taskwire topology`");
     std::string text = outcome.text();
     if (const std::string name = outcome.code().message(); text.starts_with(name))
         text.erase(0, name.size() + 2); // `describe` adds it again, with a colon
@@ -60,11 +62,16 @@ work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string
       messages_({.queue = topology_.queue()},
                 std::bind_front(&work_queue_topology::choose_delay_queue, &topology_)),
       backoff_timer_(get_strand()),
-      tasks_(get_strand()) {}
+      tasks_(get_strand()),
+      cleanup_timer_(get_strand()) {}
 
 void work_queue_core::open(operation_id operation, result_callback done) {
     if (const auto fault = topology_.check_name())
         return done(fault, {});
+    if (options_.timeout.count() <= 0 || options_.task_count_max == 0)
+        return done(failure_with(make_error_code(std::errc::invalid_argument),
+                                 "a work queue's `timeout` and `task_count_max` must be positive"),
+                    {});
     client_->wait_closed(client_watch_, [self = loops_.hold(*this)](const failure& ended) {
         const bool has_failed = ended.reason && ended.reason->code;
         self->end(has_failed ? failure{ended.reason->code, ended.reason}
@@ -102,13 +109,29 @@ void work_queue_core::advance() {
         if (!is_in_step_)
             publish(next);
     }
-    if (state_ == state::closing && tasks_.empty())
+    if (state_ == state::closing && tasks_.empty()) {
+        state_ = state::cleaning_up;
+        cleanup_timer_.expires_after(cleanup_timeout);
+        cleanup_timer_.async_wait(deferred(&work_queue_core::finish_closing));
+    }
+    if (state_ == state::cleaning_up)
         shut_down();
+}
+
+/// A delay queue accepts tasks even if its work queue was deleted, so that is checked again first.
+std::optional<work_queue_topology::declaration>
+work_queue_core::next_declaration(task_number number, const task_request& task) {
+    auto next = topology_.next(task);
+    if (!next || next->of != work_queue_topology::role::delay ||
+        std::exchange(rechecked_for_, number) == number)
+        return next;
+    topology_.forget_work_queue();
+    return topology_.next(task);
 }
 
 /// Returns false if the task lacks nothing.
 bool work_queue_core::start_step(task_number number, const task_request& task) {
-    if (const auto next = topology_.next(task)) {
+    if (const auto next = next_declaration(number, task)) {
         has_reply_queue_ |= next->of == work_queue_topology::role::replies;
         const spec::queue::declare method{.queue = next->queue.name(),
                                           .passive = next->is_passive,
@@ -196,9 +219,11 @@ void work_queue_core::publish(task_map::iterator which) {
         return complete(which, {});
     unsent_.erase(number);
     task.publishing = next_operation();
-    publisher_->publish(
-        task.request.build(messages_, topology_.reply_queue(), std::to_string(number)),
-        task.publishing, deferred(&work_queue_core::on_outcome, number));
+    auto message = task.request.build(messages_, topology_.reply_queue(), std::to_string(number));
+    if (task.is_repeated)
+        task.target = message.head().method().routing_key;
+    publisher_->publish(std::move(message), task.publishing,
+                        deferred(&work_queue_core::on_outcome, number));
 }
 
 /// The broker also nacks or returns a task while its queue is unavailable. So the task is published
@@ -219,7 +244,7 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
     if (outcome.what() == publish_outcome::kind::unknown)
         task.arrived = arrival::unknown;
     if (outcome.what() == publish_outcome::kind::refused || std::exchange(task.is_repeated, true))
-        return fail(found, explain_unconfirmed(outcome));
+        return fail(found, explain_unconfirmed(outcome, task.target));
     topology_.forget();
     unsent_.insert(number);
 }
@@ -282,15 +307,21 @@ void work_queue_core::fail_calls(const failure& why) {
             fail(each, why);
 }
 
-void work_queue_core::expire(task_map::iterator late) {
+failure work_queue_core::explain_timeout(const pending_task& task) const {
     const std::string name = "'" + printable(topology_.queue()) + "'";
-    if (late->second.arrived == arrival::confirmed)
-        fail(late, failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
-                                                          " has workers with --reply"));
-    else
-        fail(late,
-             failure_with(errc::request_timed_out,
-                          "the broker or queue " + name + " is unavailable, blocked or too slow"));
+    if (task.arrived == arrival::confirmed)
+        return failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
+                                                      " has workers with --reply");
+    std::string cause = "the broker has an alarm, or queue " + name + " is unavailable or too slow";
+    client_->server_properties([&cause](const failure& outage, const table&) { // called at once
+        if (outage)
+            cause = "there is no connection (" + describe(outage) + ")";
+    });
+    return failure_with(errc::request_timed_out, std::move(cause));
+}
+
+void work_queue_core::expire(task_map::iterator late) {
+    fail(late, explain_timeout(late->second));
     advance();
 }
 
@@ -309,6 +340,13 @@ void work_queue_core::close(operation_id operation, close_callback done) {
     close_when_idle(operation, std::move(done));
 }
 
+void work_queue_core::detach_calls() {
+    for (auto& [number, task] : tasks_)
+        if (task.arrived != arrival::confirmed)
+            task.request.operation = task_request::kind::submit;
+    fail_calls(refusal_);
+}
+
 void work_queue_core::release(std::shared_ptr<void> held) {
     close_when_idle(0, [held = std::move(held)](const failure&) {});
 }
@@ -316,7 +354,8 @@ void work_queue_core::release(std::shared_ptr<void> held) {
 void work_queue_core::close_when_idle(operation_id operation, close_callback done) {
     if (state_ == state::closed)
         return done({});
-    state_ = state::closing;
+    if (state_ == state::open)
+        state_ = state::closing;
     close_waiters_.add(operation, std::move(done));
     advance();
 }
@@ -338,6 +377,12 @@ void work_queue_core::shut_down() {
     if (std::exchange(has_reply_queue_, false))
         return send_request(
             proto::encode_method(spec::queue::delete_{.queue = topology_.reply_queue()}), then);
+    finish_closing();
+}
+
+void work_queue_core::finish_closing(std::error_code /*stopped*/) {
+    if (replies_)
+        std::exchange(replies_, nullptr)->release({});
     if (publisher_)
         std::exchange(publisher_, nullptr)->release({});
     end(refusal_);
@@ -349,6 +394,7 @@ void work_queue_core::end(const failure& why) {
         return;
     refusal_ = why;
     backoff_timer_.cancel();
+    cleanup_timer_.cancel();
     tasks_.stop_watching();
     while (!tasks_.empty())
         fail(tasks_.begin(), why);

@@ -36,13 +36,15 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void cancel(operation_id operation);
     /// Ends the calls, waits for the submits, and deletes the reply queue.
     void close(operation_id operation, close_callback done);
+    /// Nobody waits for results any more. The unconfirmed calls continue as submits.
+    void detach_calls();
     /// The last handle is gone: closes when the last operation has ended.
     void release(std::shared_ptr<void> held);
 
   private:
     friend class loops<work_queue_core>;
     using task_number = call_id;
-    enum class state { open, closing, closed };
+    enum class state { open, closing, cleaning_up, closed };
     /// What is known about a task's arrival in its queue.
     enum class arrival { none, unknown, confirmed };
 
@@ -54,6 +56,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         operation_id publishing = 0; ///< while the publisher has it
         arrival arrived = arrival::none;
         bool is_repeated = false;
+        std::string target{}; ///< the queue that it was repeated to
     };
     using task_map = call_table<pending_task>;
 
@@ -61,6 +64,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     auto deferred(Member member, Bound... bound);
 
     void advance();
+    std::optional<work_queue_topology::declaration> next_declaration(task_number number,
+                                                                     const task_request& task);
     bool start_step(task_number number, const task_request& task);
     void end_step(task_number number, const failure& what);
     void on_backoff_over(std::error_code /*stopped*/) { is_in_step_ = false; }
@@ -81,10 +86,12 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void complete(task_map::iterator which, const failure& what, task_result result = {});
     void fail(task_map::iterator which, const failure& why);
     void fail_calls(const failure& why);
+    failure explain_timeout(const pending_task& task) const;
     void expire(task_map::iterator late);
 
     void close_when_idle(operation_id operation, close_callback done);
     void shut_down();
+    void finish_closing(std::error_code /*stopped*/ = {});
     void end(const failure& why);
     void abandon();
 
@@ -99,6 +106,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
+    task_number rechecked_for_ = 0; ///< the last task that needed a new delay queue
     asio::steady_timer backoff_timer_;
     proto::growing_pause backoff_{std::chrono::milliseconds{50}, std::chrono::seconds{1}};
 
@@ -110,6 +118,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     failure refusal_ = failure_with(errc::channel_closed, "the work queue is closed");
     const operation_id client_watch_ = next_operation();
     loops<work_queue_core> loops_;
+    asio::steady_timer cleanup_timer_;
     waiters<> close_waiters_;
 };
 

@@ -38,6 +38,7 @@ class work_queue_topology {
     void set_version(task_format::broker_version version) { version_ = version; }
     /// A queue may have been deleted: all are checked again.
     void forget() { states_.clear(); }
+    void forget_work_queue() { states_.erase(queue_); }
 
     task_format::retry_priority choose_delay_queue(std::chrono::milliseconds time,
                                                    std::optional<std::uint8_t> priority) const;
