@@ -9,6 +9,7 @@ import http.server
 import json
 import os
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -16,7 +17,7 @@ import unittest
 
 import pika
 
-from recipes_test import SOURCE, PageCase, blocks
+from recipes_test import SOURCE, PageCase, blocks, broker
 
 
 class ApplicationCase(PageCase):
@@ -54,11 +55,12 @@ class Hook(http.server.BaseHTTPRequestHandler):
         seen.append(time.time())
         self.server.connections.add(self.client_address)
         status = int(body[:3]) if len(seen) == 1 else 200
-        self.send_response_only(status)
+        self.send_response_only(status if self.headers["Authorization"] == "Bearer 1" else 401)
         self.send_header("Retry-After", "2" if status == 429 else email.utils.formatdate(time.time() + 3, usegmt=True))
         self.send_header("Location", "/elsewhere")
-        self.send_header("Content-Length", "0")
+        self.send_header("Content-Length", "8")
         self.end_headers()
+        self.wfile.write(b"it\nsays\n")
         self.close_connection = status == 201  # unannounced, as after an idle timeout
 
 
@@ -73,6 +75,7 @@ class Python(ApplicationCase):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
         self.save("deliver.py", "python", 1)
+        self.env["HOOK_AUTHORIZATION"] = "Bearer 1"
         request_counts = {b"200\xff": 1, b"201": 1, b"500": 2, b"307": 2, b"429": 2, b"503": 2,
                           b"400": 1, b"413": 1, b"415": 1, b"422": 1}
         (self.home / "bodies").write_bytes(b"\n".join(request_counts))
@@ -87,7 +90,17 @@ class Python(ApplicationCase):
         self.assertEqual(len(server.connections), 2)
         failed = self.shell("taskwire failed hooks ls --json").splitlines()
         self.assertCountEqual([json.loads(each)["error"] for each in failed],
-                              [f"exit status 65: HTTP {each}" for each in (400, 413, 415, 422)])
+                              [f"exit status 65: HTTP {each} it says" for each in (400, 413, 415, 422)])
+
+    def test_a_request_that_times_out_is_not_repeated_immediately(self):
+        self.save("deliver.py", "python", 1)
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            self.shell("sed -i 's/timeout=25)/timeout=0.2); server.connect()/' deliver.py")
+            self.assertIn("task-done t 1 TimeoutError", self.shell(
+                f"""python3 deliver.py http://127.0.0.1:{silent.getsockname()[1]} <<<'{{"ticket":"t","body":""}}'"""))
+            silent.setblocking(False)
+            silent.accept()[0].close()
+            self.assertRaises(BlockingIOError, silent.accept)
 
 
 class Others(ApplicationCase):
@@ -99,7 +112,13 @@ class Others(ApplicationCase):
         subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=self.home, check=True,
                        timeout=300)
         self.save("submit.mjs", "javascript")
+        self.shell("sed s/mails/unserved/ submit.mjs >unserved.mjs && taskwire producer --create unserved")
+        waiting = self.start("node", "unserved.mjs", "0", stderr=subprocess.PIPE)
+        self.shell("taskwire worker --once unserved")  # it does not reply
+        broker("ctl", "close_all_connections", "-p", self.url.rpartition("/")[2], "test")
+        self.assertIn("disconnected", waiting.communicate(timeout=60)[1])
         self.check_submitter("node submit.mjs")
+        self.assertEqual(self.shell("! node submit.mjs 65 2>&1 >/dev/null"), "exit status 65\n")
 
     def test_the_compiled_handlers(self):
         for language, build in dict(cpp="c++ -Wall -Wextra -Werror -o handler", go="go build").items():
@@ -107,6 +126,7 @@ class Others(ApplicationCase):
                 self.save(f"handler.{language}", language, page="handlers")
                 self.shell(f"rm -f handler && {build} handler.{language}")
                 self.check_handler(language, "./handler")
+                self.assertRegex(self.shell("""./handler <<<'{"ticket":"t","body":"12abc"}'"""), "^task-done t 1")
 
     def start_postgresql(self):
         """A private server that listens only on a socket in its folder. It refuses to run as root."""
