@@ -97,6 +97,8 @@ asio::awaitable<void> carrier::connect_if_closed() {
 
 /// Returns null if it has a connection of its own.
 asio::awaitable<client> carrier::connect_or_borrow() {
+    if (borrowed_ && !has_ended_)
+        co_return borrowed_;
     client borrowed;
     try {
         co_await connect_if_closed();

@@ -88,6 +88,8 @@ class carrier {
     }
     /// If the broker refuses the connection, `lend` may return a client to use instead.
     void on_connection_limit(std::function<client()> lend) { lend_ = std::move(lend); }
+    /// Its next channels are on `other`, unless that is null.
+    void borrow(client other) { borrowed_ = std::move(other); }
     /// Deletes a queue that the tool can do without, and returns true, if there is one.
     using queue_reclaimer = std::function<asio::awaitable<bool>()>;
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
@@ -147,6 +149,7 @@ class carrier {
     std::shared_ptr<connection_state> publisher_state_; // of that channel's connection
     broker_version version_;                            // the same
     std::function<client()> lend_;
+    client borrowed_;
     queue_reclaimer reclaim_;
     std::function<asio::awaitable<void>()> make_room_;
 
