@@ -7,7 +7,8 @@ using namespace taskwire::tools;
 TEST_CASE("a policy for all queues of a queue, to paste") {
     CHECK(safe_policy("mails", "/") ==
           "rabbitmqctl set_policy -p / --priority 100 --apply-to queues mails "
-          "'^mails($|\\.(failed|retry|lease|schedule))' '{\"overflow\":\"reject-publish\"}'");
+          "'^mails($|\\.(failed|retry|lease|reply|schedule|shared-))' "
+          "'{\"overflow\":\"reject-publish\"}'");
     CHECK(safe_policy("a.b c", "it's").find("-p 'it'\\''s'") != std::string::npos);
     CHECK(safe_policy("a.b c", "/").find("'^a\\.b c($|") != std::string::npos);
 }

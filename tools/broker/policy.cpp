@@ -18,7 +18,7 @@ std::string quoted_for_pattern(std::string_view text) {
 
 std::string safe_policy(const std::string& queue, const std::string& vhost) {
     const std::string pattern =
-        "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease|schedule)))";
+        "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease|reply|schedule|shared-)))";
     return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
                        vhost_option(vhost),
                        shell_operands({queue, pattern, R"({"overflow":"reject-publish"})"}));
