@@ -76,6 +76,11 @@ TEST_CASE("preconditions that failed") {
     CHECK(late.problem ==
           "a task ran longer than the 30m00s that the broker allows; it has been requeued");
     CHECK(to_int(late.code) == 75);
+    CHECK(late.remedy == "raise consumer_timeout on the broker");
+    CHECK(advise(reply_code::precondition_failed,
+                 "delivery acknowledgement on channel 1 timed out. Timeout value used: 300000 ms",
+                 {"taskwire worker", "mq1:5671", "app", "nov", "q"})
+              .remedy.starts_with("set --ack-deadline to 5m, "));
     const auto large = of(reply_code::precondition_failed,
                           "PRECONDITION_FAILED - message size 20971520 is larger than configured "
                           "max size 16777216");

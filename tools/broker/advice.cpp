@@ -118,8 +118,14 @@ advice on_precondition(std::string_view text, const advice_context& context) {
             limit_ms ? fmt::format(" than the {} that the broker allows",
                                    format_duration(std::chrono::milliseconds(*limit_ms)))
                      : " than the broker allows";
-        return {fmt::format("a task ran longer{}; it has been requeued", allowed),
-                "raise consumer_timeout on the broker, or give --timeout", exit_code::temporary};
+        std::string remedy = "raise consumer_timeout on the broker";
+        if (context.tool.ends_with("worker"))
+            remedy = fmt::format("set --ack-deadline to {}, {}, or give --timeout",
+                                 limit_ms ? spell_duration(std::chrono::milliseconds(*limit_ms))
+                                          : "the broker's limit",
+                                 remedy);
+        return {fmt::format("a task ran longer{}; it has been requeued", allowed), remedy,
+                exit_code::temporary};
     }
     if (contains(text, "larger than")) {
         const auto size = number_after(text, "message size ");
