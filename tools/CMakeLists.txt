@@ -96,17 +96,18 @@ taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(status
-    SOURCES completion.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp status_text.cpp
-        top_view.cpp trend.cpp
+    SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp
+        status_text.cpp top_view.cpp trend.cpp
     USES taskwire_tools_broker)
 
 # The subcommands. None sees another.
 taskwire_add_room(producer
     SOURCES delimiter.cpp doubtful_tasks.cpp dry_run.cpp help_text.cpp input_loop.cpp
-        input_options.cpp kept_input.cpp kept_parts.cpp options.cpp producer.cpp producer_tasks.cpp
-        publish_target.cpp record_count.cpp rejects_file.cpp reply_consumer.cpp result_collector.cpp
-        results.cpp run.cpp run_report.cpp spool.cpp task_ledger.cpp
-    USES taskwire_tools_broker taskwire_tools_input taskwire_tools_process
+        input_options.cpp kept_input.cpp kept_parts.cpp loss_detector.cpp options.cpp producer.cpp
+        producer_tasks.cpp publish_target.cpp record_count.cpp rejects_file.cpp reply_consumer.cpp
+        result_collector.cpp results.cpp run.cpp run_report.cpp silence_watch.cpp spool.cpp
+        task_ledger.cpp
+    USES taskwire_tools_status taskwire_tools_input taskwire_tools_process
         nlohmann_json::nlohmann_json)
 taskwire_add_room(worker
     SOURCES connections.cpp driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp

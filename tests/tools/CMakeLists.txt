@@ -42,7 +42,7 @@ taskwire_add_room_test(input
     input_reader_test.cpp json_task_test.cpp original_values_test.cpp records_test.cpp)
 taskwire_add_room_test(producer
     delimiter_test.cpp kept_input_test.cpp producer_options_test.cpp producer_parts_test.cpp
-    task_ledger_test.cpp)
+    loss_detector_test.cpp task_ledger_test.cpp)
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
@@ -117,6 +117,7 @@ add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay policies result_faults rights scheduling side_jobs status steering
         topology)
+add_worker_tests(extra EVERY_VERSION SUITES lost_results)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
 add_worker_tests(extra EVERY_VERSION SUITES shared_limits)
 taskwire_add_test(tools.tls default BROKER

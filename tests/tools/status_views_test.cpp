@@ -1,4 +1,5 @@
 #include <status/completion.hpp>
+#include <status/hidden_tasks.hpp>
 #include <status/refusal_cache.hpp>
 #include <status/status_text.hpp>
 #include <status/top_view.hpp>
@@ -133,6 +134,28 @@ TEST_CASE("work is done when three empty samples agree") {
     CHECK_FALSE(is_done_after([](queue_status& of) { of.retry_queues["new"] = 0; }));
     CHECK_FALSE(is_done_after([](queue_status& of) { of.waiting.reset(); }));
     CHECK_FALSE(is_done_after([](queue_status& of) { of.silent_workers = 1; }));
+}
+
+TEST_CASE("tasks are hidden if they vanish as they come due behind a backlog") {
+    hidden_tasks hidden;
+    hidden_tasks::time_point now;
+    const auto count_after = [&](std::uint64_t ready, std::uint64_t waiting, std::uint64_t done) {
+        queue_status queue = mails(ready, done);
+        queue.waiting = waiting;
+        hidden.add(queue, now);
+        hidden.add(queue, now);
+        return hidden.add(queue, now);
+    };
+    CHECK(count_after(2, 5, 0) == 0);
+    CHECK(count_after(0, 4, 0) == 0); // purged with the backlog
+    CHECK(count_after(9, 3, 0) == 0);
+    CHECK(count_after(5, 3, 0) == 0); // purged, since nothing came due
+    hidden.add(mails(6, 0), now);     // one task is counted twice
+    CHECK(count_after(6, 2, 0) == 0);
+    CHECK(count_after(6, 0, 0) == 2);
+    CHECK(count_after(0, 0, 7) == 1);
+    now += hidden_tasks::time_max;
+    CHECK(count_after(0, 0, 7) == 0);
 }
 
 TEST_CASE("a refused question is repeated after a sign of change, but ever more rarely") {

@@ -99,7 +99,7 @@ void producer::publish(input_task& task) {
     task.tracked.size = task.content.body.size();
     if (message.has_own_route)
         task.tracked.routing_key = message.method.routing_key;
-    if (options_.print != print_choice::none)
+    if (options_.print != print_choice::none || results_)
         task.tracked.id = message.id;
     const std::string correlation_id = results_ ? std::to_string(number) : "";
     if (results_) {

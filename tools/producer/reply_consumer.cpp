@@ -1,12 +1,14 @@
 #include <producer/reply_consumer.hpp>
 
 #include <broker/carrier.hpp>
+#include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
 #include <task_format/format.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
+#include <asio/post.hpp>
 #include <fmt/format.h>
 
 #include <utility>
@@ -79,7 +81,7 @@ asio::awaitable<void> reply_consumer::take_replies() {
         while (true) {
             const delivery next = co_await from.next();
             report_.on_reply(next);
-            co_await from.ack(next);
+            acknowledge(next);
         }
     } catch (const error& fault) {
         const bool may_be_there = fault.code() == errc::channel_closed ||
@@ -87,6 +89,16 @@ asio::awaitable<void> reply_consumer::take_replies() {
         if (is_closing_ || !may_be_there)
             throw;
     }
+}
+
+/// Replies that arrive together cost the broker one acknowledgement.
+void reply_consumer::acknowledge(delivery_id reply) {
+    if (std::exchange(unacknowledged_, reply))
+        return;
+    asio::post(strand_, [this] {
+        if (const std::optional<delivery_id> latest = std::exchange(unacknowledged_, std::nullopt))
+            consumer_.ack_up_to(*latest, asio::detached);
+    });
 }
 
 asio::awaitable<void> reply_consumer::consume() {
@@ -112,15 +124,12 @@ advice reply_consumer::explain_loss(const error& fault) const {
     return advise(fault, context_);
 }
 
-asio::awaitable<std::optional<queue_counts>> reply_consumer::count_tasks() {
-    std::optional<queue_counts> counts;
-    try {
-        if (!options_.exchange)
-            counts = co_await read_counts(client_, options_.queue);
-    } catch (const error& fault) {
-        log_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
-    }
-    co_return counts;
+/// The answer follows the deliveries on the same channel. A second consumer is that of a lost
+/// connection, and holds replies until the broker notices the loss.
+asio::awaitable<bool> reply_consumer::is_drained() {
+    const consumer on = consumer_;
+    const queue_counts counts = co_await read_queue_counts(on, queue_.name());
+    co_return counts.ready == 0 && counts.consumers == 1;
 }
 
 asio::awaitable<void> reply_consumer::close() {

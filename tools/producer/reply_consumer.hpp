@@ -3,7 +3,6 @@
 #include <broker/connection_watch.hpp>
 #include <producer/options.hpp>
 #include <task_format/format.hpp>
-#include <task_format/queue_counts.hpp>
 
 #include <taskwire/client.hpp>
 
@@ -37,14 +36,18 @@ class reply_consumer {
     asio::awaitable<std::optional<advice>> open();
     /// Until now the publisher's connection has reported them.
     void report_outages() { watch_.set_quiet(false); }
-    /// Of the work queue; nothing if the broker does not tell.
-    asio::awaitable<std::optional<queue_counts>> count_tasks();
+    /// For questions to the broker, once it is open.
+    const client& connection() const { return client_; }
+    /// True if all replies that the broker has accepted so far have arrived.
+    /// *Errors*: throws taskwire::error.
+    asio::awaitable<bool> is_drained();
     /// Deletes the queue, if the broker can be reached.
     asio::awaitable<void> close();
 
   private:
     asio::awaitable<void> subscribe_again();
     asio::awaitable<void> take_replies();
+    void acknowledge(delivery_id reply);
     asio::awaitable<void> consume();
     advice explain_loss(const error& fault) const;
 
@@ -58,6 +61,7 @@ class reply_consumer {
     client_options how_;
     client client_;
     consumer consumer_;
+    std::optional<delivery_id> unacknowledged_; // the latest reply
     bool is_closing_ = false;
 };
 

@@ -4,16 +4,15 @@
 #include <io/escalate.hpp>
 #include <producer/results.hpp>
 #include <task_format/format.hpp>
-#include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <charconv>
 #include <utility>
+#include <vector>
 
 namespace taskwire::tools::producer {
 
@@ -21,10 +20,7 @@ namespace {
 
 constexpr std::size_t unread_size_max = std::size_t{1} << 20U;
 constexpr std::size_t unread_count_max = 10'000;
-
-/// How long no reply may come before the producer says what it is waiting for.
-constexpr std::chrono::seconds first_silence_max{5};
-constexpr std::chrono::seconds later_silence_max{60};
+constexpr std::size_t named_task_count_max = 20;
 
 /// 0 if the reply is not for one of our tasks.
 std::uint64_t number_of(const delivery& reply) {
@@ -32,15 +28,6 @@ std::uint64_t number_of(const delivery& reply) {
     std::uint64_t number = 0;
     const auto [stop, fault] = std::from_chars(text.begin(), text.end(), number);
     return fault == std::errc{} && stop == text.end() ? number : 0;
-}
-
-/// Until tasks that are published now can start.
-std::chrono::milliseconds delay_of(const producer_options& options) {
-    const std::chrono::milliseconds none{0};
-    if (!options.begin_at)
-        return options.delay.value_or(none);
-    return std::max(none, std::chrono::ceil<std::chrono::milliseconds>(
-                              *options.begin_at - std::chrono::system_clock::now()));
 }
 
 } // namespace
@@ -58,7 +45,8 @@ result_collector::result_collector(const strand& executor, const producer_option
       ledger_(ledger),
       out_(executor, STDOUT_FILENO),
       timeout_(executor),
-      stopped_(executor),
+      silence_(executor, options, to, log, ledger, replies_,
+               [this](const std::string& cause) { on_lost(cause); }),
       rate_(clock::now()) {
     out_.on_taken([this] {
         last_read_at_ = clock::now();
@@ -74,7 +62,7 @@ result_collector::result_collector(const strand& executor, const producer_option
 }
 
 void result_collector::start() {
-    asio::co_spawn(strand_, watch_silence(), escalate);
+    asio::co_spawn(strand_, silence_.run(), escalate);
     if (!options_.wait_timeout)
         return;
     timeout_.expires_after(*options_.wait_timeout);
@@ -87,21 +75,32 @@ void result_collector::start() {
 void result_collector::on_outcome(task_outcome outcome) {
     if (outcome != task_outcome::confirmed)
         print(); // later results may have waited for this task
-    else if (unanswered_count() <= 1)
-        silent_since_ = clock::now() + delay_of(options_);
+    else
+        silence_.on_confirmed();
 }
 
-/// A reply can overtake the confirm of its task.
-std::uint64_t result_collector::unanswered_count() const {
-    const std::uint64_t confirmed = ledger_.counts().confirmed;
-    return confirmed - std::min(confirmed, counts_.done + counts_.failed);
+/// The run goes on, with the remaining input and the results that have waited for these tasks.
+void result_collector::on_lost(const std::string& likely_cause) {
+    std::vector<std::string> labels;
+    ledger_.any_awaited([&](const tracked_task& task) {
+        labels.push_back(label_of(task, options_.input));
+        return labels.size() == named_task_count_max;
+    });
+    if (ledger_.awaited_count() > labels.size())
+        labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
+    log_.error(
+        fmt::format("gone from '{}' without a result: {}", options_.queue, fmt::join(labels, ", ")),
+        likely_cause);
+    lost_count_ += ledger_.awaited_count();
+    ledger_.stop_waiting();
+    print();
 }
 
 void result_collector::on_reply(const delivery& reply) {
     const std::uint64_t number = number_of(reply);
     if (!ledger_.on_reply(number, reply.headers().bytes(), reply.body()))
         return;
-    silent_since_ = clock::now();
+    silence_.on_reply();
     const reply_status status = parse_reply_headers(reply.headers());
     ++(status.error ? counts_.failed : counts_.done);
     if (status.error)
@@ -149,47 +148,16 @@ void result_collector::give_up(const std::string& problem, const std::string& re
 void result_collector::stop_waiting() {
     is_waiting_ = false;
     timeout_.cancel();
-    stopped_.now();
+    silence_.stop();
     ledger_.stop_waiting();
     print();
     report_.on_change();
 }
 
-/// Says once that no worker is there, and once that tasks are taken without a reply.
-asio::awaitable<void> result_collector::watch_silence() {
-    bool has_missed_workers = false;
-    while (is_waiting_) {
-        co_await stopped_.wait_for(std::chrono::seconds{1});
-        const bool has_replies = counts_.done + counts_.failed > 0;
-        const std::chrono::seconds limit = has_replies ? later_silence_max : first_silence_max;
-        const auto is_silent = [&] {
-            return is_waiting_ && replies_.is_connected() && unanswered_count() > 0 &&
-                   clock::now() >= silent_since_ + limit;
-        };
-        if (!is_silent())
-            continue;
-        const std::optional<queue_counts> tasks = co_await replies_.count_tasks();
-        if (!is_silent())
-            continue;
-        if (!tasks || tasks->ready < unanswered_count()) {
-            log_.warning(fmt::format(
-                "no reply for {}, although tasks have been taken; they may still be running or "
-                "waiting for a retry, or the workers may lack --reply",
-                spell_duration(limit)));
-            co_return;
-        }
-        if (tasks->consumers == 0 && !std::exchange(has_missed_workers, true))
-            log_.warning(fmt::format("no worker is taking tasks from '{}'; start one with taskwire "
-                                     "worker --reply, or resume the queue if it is paused",
-                                     options_.queue));
-        silent_since_ = clock::now();
-    }
-}
-
 void result_collector::stop() {
     is_waiting_ = false;
     timeout_.cancel();
-    stopped_.now();
+    silence_.stop();
     out_.detach();
 }
 
@@ -202,15 +170,15 @@ result_counts result_collector::finish() {
     printed_.missing = ledger_.missing_count();
     if (const std::optional<tracked_task>& first = ledger_.first_missing()) {
         const std::string label = label_of(*first, options_.input);
-        log_.error(
-            printed_.missing == 1
-                ? fmt::format("the result of {} is missing", label)
-                : fmt::format("{} results are missing, starting with {}", printed_.missing, label),
-            options_.rejects.empty()
-                ? "tasks that are still in the queue will run anyway"
-                : fmt::format(
-                      "{} has these tasks; those that are still in the queue will run anyway",
-                      options_.rejects));
+        std::vector<std::string> notes;
+        if (!options_.rejects.empty())
+            notes.push_back(options_.rejects + " has these tasks");
+        if (printed_.missing > lost_count_)
+            notes.emplace_back("tasks that are still in the queue will run anyway");
+        log_.error(printed_.missing == 1 ? fmt::format("the result of {} is missing", label)
+                                         : fmt::format("{} results are missing, starting with {}",
+                                                       printed_.missing, label),
+                   fmt::format("{}", fmt::join(notes, "; ")));
     }
     return printed_;
 }

@@ -3,8 +3,8 @@
 #include <console/rate_meter.hpp>
 #include <console/summary.hpp>
 #include <io/output.hpp>
-#include <io/wake_up.hpp>
 #include <producer/reply_consumer.hpp>
+#include <producer/silence_watch.hpp>
 #include <producer/task_ledger.hpp>
 
 #include <asio/steady_timer.hpp>
@@ -63,11 +63,10 @@ class result_collector {
     };
 
     void on_reply(const delivery& reply);
-    std::uint64_t unanswered_count() const;
+    void on_lost(const std::string& likely_cause);
     void print();
     void settle_printed();
     void give_up(const std::string& problem, const std::string& remedy = {});
-    asio::awaitable<void> watch_silence();
 
     strand strand_;
     const producer_options& options_;
@@ -78,13 +77,13 @@ class result_collector {
     output out_;
     std::deque<unread_result> unread_;
     asio::steady_timer timeout_;
-    wake_up stopped_;
-    clock::time_point silent_since_; // the last reply, or when there was none to wait for
+    silence_watch silence_;
     rate_meter rate_;
     clock::time_point last_read_at_;
     result_counts counts_; // of replies
     result_counts printed_;
     std::uint64_t shown_count_ = 0; // of results, when progress was shown last
+    std::uint64_t lost_count_ = 0;
     bool is_waiting_ = true;
 };
 

@@ -36,6 +36,13 @@ tracked_task task_ledger::task(std::uint64_t number) const {
             .held_end = std::stoull(parts[5])};
 }
 
+bool task_ledger::any_awaited(const std::function<bool(const tracked_task&)>& matches) const {
+    for (std::size_t at = 0; at < entries_.size(); ++at)
+        if (entries_[at].state == stage::awaited && matches(task(first_number_ + at)))
+            return true;
+    return false;
+}
+
 task_ledger::entry* task_ledger::find(std::uint64_t number, stage state) {
     if (number < first_number_ || number - first_number_ >= entries_.size())
         return nullptr;

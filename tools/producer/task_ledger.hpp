@@ -59,13 +59,15 @@ class task_ledger {
     /// Returns false if the result has been abandoned meanwhile.
     bool on_printed(std::uint64_t number);
 
-    /// Awaits no more replies. The results that have arrived can still be printed.
+    /// Awaits no more replies to the tasks so far. Results that have arrived can still be printed.
     void stop_waiting();
     /// Settles all tasks. A result that has not been printed counts as missing.
     void abandon_results();
 
     /// The task must await its result, or the printing of it.
     tracked_task task(std::uint64_t number) const;
+    /// Tests the tasks that await a reply, in input order, until one matches.
+    bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
     bool is_settled() const { return entries_.empty(); }
     std::uint64_t awaited_count() const { return awaited_count_; }
     std::uint64_t missing_count() const { return missing_count_; }

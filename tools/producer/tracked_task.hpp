@@ -10,7 +10,7 @@ enum class task_outcome { confirmed, returned, nacked, unknown, refused, unsent 
 
 /// A task that was read, until it and all tasks before it are settled.
 struct tracked_task {
-    std::string id = {};          // kept only for --print
+    std::string id = {};          // kept only for --print and --wait
     std::string rejected = {};    // what --rejects gets unless it is confirmed; "" if nothing
     std::string file = {};        // "" if it does not come from a file
     std::string routing_key = {}; // its rung; or, with --jsonl, its key for an exchange

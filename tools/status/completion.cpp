@@ -31,7 +31,7 @@ std::string fingerprint_of(const std::vector<queue_status>& sample) {
 std::string why_uncertain(const queue_status& of) {
     if (of.problem)
         return of.problem->problem;
-    if (!of.waiting || !of.failed || !of.silent_workers)
+    if (!of.silent_workers || (!of.is_partial && (!of.waiting || !of.failed)))
         return fmt::format("{}", fmt::join(of.notes, "; "));
     if (*of.silent_workers > 0)
         return count_of(*of.silent_workers, "worker") + " did not answer the roll call in time";

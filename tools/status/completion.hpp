@@ -23,6 +23,8 @@ class completion {
     /// For a sample that could not be read.
     void reset() { streak_ = 0; }
 
+    /// True if the last sample showed no task.
+    bool is_empty() const { return streak_ > 0; }
     bool is_done() const { return streak_ >= streak_min; }
     /// How the next sample must be read.
     rigor next_rigor() const;

@@ -44,6 +44,7 @@ struct queue_status {
     std::vector<worker_report> workers = {};
     count silent_workers = {};           // they take part in roll calls, but have not answered
     std::vector<std::string> notes = {}; // why something is unknown
+    bool is_partial = false;             // nobody has asked for `waiting` and `failed`
 
     /// True if waiting will probably not help.
     bool is_mistaken() const {

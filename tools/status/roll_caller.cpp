@@ -59,6 +59,7 @@ asio::awaitable<void> roll_caller::review_sharing(std::span<roll_call> calls) {
         calls, [](const roll_call& each) { return !each.is_probe && !is_complete(each); });
     if (shares_ && by_.is_blocked()) {
         shares_ = false;
+        has_blocked_carrier_ = true;
         rpc_ = {};
         co_await by_.rest();
     } else if (connection_ && has_silent_workers && !*is_blocked_) {
@@ -85,9 +86,13 @@ asio::awaitable<void> roll_caller::open() {
         shares_ = true;
     }
     connection on = connection_;
-    if (shares_)
-        on = co_await by_.share_connection();
-    rpc_ = co_await rpc_client::open(on);
+    if (borrowed_) {
+        rpc_ = co_await rpc_client::open(borrowed_);
+    } else {
+        if (shares_)
+            on = co_await by_.share_connection();
+        rpc_ = co_await rpc_client::open(on);
+    }
     if (is_closed_) { // meanwhile
         close();
         throw error(failure{make_error_code(errc::cancelled)});
@@ -115,6 +120,14 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
         rpc_.call_within(time_max, {.routing_key = call.address}, {}, std::string_view(question),
                          on_answer);
     }
+}
+
+void roll_caller::share(client borrowed) {
+    borrowed_ = std::move(borrowed);
+    has_blocked_carrier_ = false;
+    shares_ = true;
+    rpc_ = {};
+    connection_ = {};
 }
 
 void roll_caller::close() {

@@ -40,6 +40,10 @@ class roll_caller {
 
     /// Returns when all listeners have answered, or after `time_max`.
     asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
+    /// Closes its channel. The next one is on `borrowed`, or with the carrier if that is null.
+    void share(client borrowed);
+    /// True if an alarm has ended the sharing since then.
+    bool has_blocked_carrier() const { return has_blocked_carrier_; }
     /// For good, and without waiting.
     void close();
 
@@ -53,10 +57,12 @@ class roll_caller {
     connect_options to_;
     connection connection_;                                       // its own
     std::shared_ptr<bool> is_blocked_ = std::make_shared<bool>(); // that connection
+    client borrowed_;
     rpc_client rpc_;
     wake_up answered_;
     std::size_t open_count_ = 0; // of questions
     bool shares_ = false;
+    bool has_blocked_carrier_ = false;
     bool is_closed_ = false;
 };
 

@@ -66,6 +66,16 @@ void status_reader::close() {
     caller_.close();
 }
 
+void status_reader::use_one_connection(const client& borrowed) {
+    by_.borrow(borrowed);
+    caller_.share(borrowed);
+}
+
+asio::awaitable<void> status_reader::rest() {
+    use_one_connection({});
+    co_await by_.rest();
+}
+
 std::string status_reader::failed_queue_for(const std::string& queue) const {
     return options_.failed_queue.empty() ? failed_queue_of(queue) : options_.failed_queue;
 }
@@ -88,6 +98,9 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
             refusals_.suspect(pause_marker_of(each.queue)))
             co_await read_pause_of(each);
         learn_from(each);
+        each.is_partial = options_.after_roll_call && !options_.after_roll_call(each);
+        if (each.is_partial)
+            continue;
         if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
             co_await count_other_tasks(each, version, how);
     }
@@ -266,8 +279,12 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_
     std::vector<std::chrono::milliseconds> times = options_.retries.times;
     std::ranges::copy(known.retry_times, std::back_inserter(times));
     // Guessing is slow, and finds only the queues of workers that have not answered.
-    const bool guesses = options_.follows_workers &&
-                         (!known.has_guessed || (how == rigor::exhaustive && of.workers.empty()));
+    const bool guesses_more = how == rigor::exhaustive && !options_.last_guesses.empty();
+    if (guesses_more)
+        std::ranges::copy(options_.last_guesses, std::back_inserter(times));
+    const bool guesses =
+        options_.follows_workers &&
+        (!known.has_guessed || guesses_more || (how == rigor::exhaustive && of.workers.empty()));
     if (guesses)
         std::ranges::copy(usual_retry_times(), std::back_inserter(times));
     std::set<std::string> waiting = retry_queues_of(of, times, version);

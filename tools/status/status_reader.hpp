@@ -7,6 +7,7 @@
 #include <task_format/retry_delays.hpp>
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -22,6 +23,11 @@ struct reader_options {
     /// Also counts the failed and lease queues that workers report, and guesses the retry queues of
     /// workers that have left.
     bool follows_workers = false;
+    /// Further retry delays, which only an exhaustive read tries.
+    std::vector<std::chrono::milliseconds> last_guesses = {};
+    /// May change a status that has only its workers and ready tasks. If it returns false, the
+    /// other queues are not counted: the broker logs an error for each one that is missing.
+    std::function<bool(queue_status&)> after_roll_call = {};
 };
 
 /// Adds the usual_retry_times(), for a command that reads once and must not miss a retry queue.
@@ -38,6 +44,12 @@ class status_reader {
                                                     rigor how = rigor::usual);
     /// Forgets which queues and markers were missing.
     void refresh() { refusals_.clear(); }
+    /// Until rest(), all goes over one connection: `borrowed`, or its own if that is null.
+    void use_one_connection(const client& borrowed);
+    /// True if an alarm has blocked its own connection since then.
+    bool was_blocked() const { return caller_.has_blocked_carrier(); }
+    /// Closes that connection, or gives it back.
+    asio::awaitable<void> rest();
     /// For good, and without waiting.
     void close();
 
