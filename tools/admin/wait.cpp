@@ -3,6 +3,7 @@
 #include <admin/session.hpp>
 #include <cli/takes.hpp>
 #include <status/completion.hpp>
+#include <status/hidden_tasks.hpp>
 #include <status/status_text.hpp>
 
 #include <asio/steady_timer.hpp>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace taskwire::tools::admin {
@@ -134,6 +136,7 @@ class waiter {
                 co_return;
             queues_ = std::move(found);
             completion_.add(queues_);
+            await_hidden_tasks();
             for (const status::queue_status& each : queues_)
                 if (!each.workers.empty())
                     attended_.insert(each.queue);
@@ -146,6 +149,20 @@ class waiter {
             completion_.reset();
             session_.log().warning_once(advise(fault, session_.context({})).problem +
                                         "; still waiting");
+        }
+    }
+
+    void await_hidden_tasks() {
+        for (const status::queue_status& each : queues_) {
+            const bool has_hidden =
+                hidden_[each.queue].add(each, std::chrono::steady_clock::now()) > 0;
+            if (!has_hidden || !completion_.is_empty())
+                continue;
+            completion_.reset();
+            session_.log().warning_once(fmt::format(
+                "tasks came due, but did not return to '{}'; if it was full, the broker "
+                "tries again within three minutes; still waiting",
+                each.queue));
         }
     }
 
@@ -191,6 +208,7 @@ class waiter {
     std::vector<status::queue_status> queues_; // the last sample
     std::set<std::string> attended_;           // the queues of which a worker has answered
     status::completion completion_;
+    std::map<std::string, status::hidden_tasks> hidden_; // by queue
     wake_up next_sample_;
     asio::steady_timer deadline_;
     bool is_stopped_ = false;
