@@ -71,6 +71,10 @@ void scheduler::admit(task& which) {
     if (which.may_have_crashed())
         last_redelivery_ = last_number_;
     const std::uint64_t crashes = which.crashes.count;
+    redelivery_search& search = queues_[which.queue()].search;
+    search.on_miss(now_);
+    if (search.is_fetching())
+        return hand_back(which, {});
     if (options_.isolates_suspects && crashes > 0 && options_.retries.is_worn_out(crashes + 1))
         suspects_.insert(which.number);
     else

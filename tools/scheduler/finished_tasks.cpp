@@ -22,6 +22,12 @@ bool finished_tasks::take(const task_identity& task, clock::time_point now, bool
     return true;
 }
 
+bool finished_tasks::has_any(std::size_t queue, clock::time_point now) {
+    forget(now);
+    return std::ranges::any_of(tasks_,
+                               [queue](const entry& each) { return each.task.queue == queue; });
+}
+
 void finished_tasks::forget(clock::time_point now) {
     while (!tasks_.empty() && now - std::max(tasks_.front().added_at, reconnected_at_) > time_max_)
         tasks_.pop_front();

@@ -42,6 +42,7 @@ class finished_tasks {
     /// task.
     void add(task_identity task, clock::time_point now, bool may_be_settled = true);
     bool is_empty() const { return tasks_.empty(); }
+    bool has_any(std::size_t queue, clock::time_point now);
     void on_reconnected(clock::time_point now) { reconnected_at_ = now; }
     /// True once for every task that was added. `is_again`: the broker says that it has delivered
     /// it before. Without that it may be another task like one that was settled.

@@ -1,6 +1,7 @@
 // What the scheduler does with its tasks when their claims are lost, or the worker ends.
 #include <scheduler/scheduler.hpp>
 
+#include <algorithm>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
@@ -44,9 +45,27 @@ void scheduler::on_claim_lost(task& which) {
     abandon(which, task_outcome::redelivered);
 }
 
+void scheduler::fetch_redeliveries() {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        redelivery_search& search = queues_[queue].search;
+        if (!actions_.is_due(search.due_at(), now_))
+            continue;
+        const auto lacks_claim = [queue](const auto& entry) {
+            const task& each = entry.second;
+            return each.queue() == queue && each.is_active() && !each.is_held_by_broker() &&
+                   !each.abandoned_as;
+        };
+        if (std::ranges::none_of(tasks_, lacks_claim) && !history_.finished().has_any(queue, now_))
+            search.stop();
+        else if (poller_.fetch_without_room(queue, now_))
+            search.set_fetching(true);
+    }
+}
+
 std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, time_point now) {
     now_ = now;
     history_.on_channel_lost(from, now);
+    queues_[from.queue].search.start(now);
     std::string running_id;
     void_claims([&from](const origin& each) { return each == from; },
                 [&](task& each) {

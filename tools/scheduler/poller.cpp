@@ -186,6 +186,18 @@ void poller::plan(const capacity& room, time_point now) {
     send_fetches(room, task_limit - probe_count, now);
 }
 
+bool poller::fetch_without_room(std::size_t queue, time_point now) {
+    const source& of = sources_[queue];
+    if (!may_poll(queue) || of.fetch.is_in_flight() || of.probe.is_in_flight())
+        return false;
+    if (actions_.is_due(polled_at_ + patience, now))
+        poll_all(now);
+    if (of.poll.is_in_flight() || of.ready.value_or(0) == 0)
+        return false;
+    send_fetch(queue, 1, now);
+    return true;
+}
+
 void poller::account(const capacity& room, time_point now) {
     const std::chrono::duration<double> passed = now - std::exchange(planned_at_, now);
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {

@@ -51,6 +51,8 @@ class poller {
     time_point on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                           time_point now);
 
+    /// Fetches one task if a recent poll has shown any, and then returns true.
+    bool fetch_without_room(std::size_t queue, time_point now);
     /// Polls and fetches, as far as the room allows.
     void plan(const capacity& room, time_point now);
 

@@ -47,6 +47,8 @@ void scheduler::update() {
         if (is_connected_)
             poller_.plan(room_, now_);
     } while (dispatch(true));
+    if (is_connected_ && !options_.shared_limits.empty())
+        fetch_redeliveries();
 }
 
 /// A consumer with credit is cancelled safely only once its deliveries have stopped. So until then
@@ -147,6 +149,8 @@ void scheduler::flush_batches(time_point now) {
 void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
     now_ = now;
     has_unlimited_timeout_ = has_unlimited_timeout;
+    for (queue_state& each : queues_)
+        each.search.start(now);
     is_connected_ = true;
     history_.finished().on_reconnected(now);
     poller_.on_connected(has_unlimited_timeout, now);
@@ -174,6 +178,7 @@ void scheduler::on_fetched(const action::fetch& request, std::optional<std::uint
                            time_point now) {
     now_ = now;
     const time_point asked_at = poller_.on_fetched(request, ready, now);
+    queues_[request.queue].search.set_fetching(false);
     if (ready && !request.is_probe)
         history_.on_answer(request.queue, asked_at);
     update();

@@ -8,6 +8,7 @@
 #include <scheduler/outbox.hpp>
 #include <scheduler/poller.hpp>
 #include <scheduler/recognition.hpp>
+#include <scheduler/redelivery_search.hpp>
 #include <scheduler/shared_limiter.hpp>
 #include <scheduler/slots.hpp>
 #include <scheduler/task.hpp>
@@ -160,6 +161,7 @@ class scheduler {
         bool is_quorum = false;
         bool is_paused = false;
         bool awaits_pause_check = false;
+        redelivery_search search = {};
     };
     /// The tasks that have left their slots, and await the confirms of their results.
     struct unconfirmed_tasks {
@@ -261,6 +263,7 @@ class scheduler {
     void void_claims(const std::function<bool(const origin&)>& are_lost,
                      const std::function<void(task&)>& on_active);
     void on_claim_lost(task& which);
+    void fetch_redeliveries();
     void abandon(task& which, task_outcome outcome);
     void begin_drain(bool runs_held_tasks);
 
