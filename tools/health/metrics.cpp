@@ -87,6 +87,10 @@ std::string metrics::render(const gauges& now) const {
     add("", now.slots);
     begin("oldest_running_seconds", "gauge", "Age of the oldest command that runs.");
     add("", now.oldest_running.count());
+    if (now.is_shared_limit_reached) {
+        begin("shared_limit_reached", "gauge", "1 while a task waits for a shared limit.");
+        add("", *now.is_shared_limit_reached ? 1 : 0);
+    }
     begin("connected", "gauge", "1 while /live answers with 200.");
     add("", now.is_connected ? 1 : 0);
     begin("ready", "gauge", "1 while /ready answers with 200.");

@@ -21,6 +21,7 @@ struct gauges {
     bool is_connected = false;
     bool is_ready = false;
     std::vector<std::optional<std::uint32_t>> ready_tasks = {}; // by queue
+    std::optional<bool> is_shared_limit_reached = {};           // empty without such a limit
 };
 
 /// A worker's counts in the text format of Prometheus. The queues are its only labels that vary.
