@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace taskwire::tools {
 
@@ -13,6 +14,11 @@ struct limit_queues {
     planned_queue permits; // each consumer is a permit
     planned_queue line;    // each consumer is a worker that waits for one
     planned_queue starts;  // of a slow rate: a message until the next start is due
+    bool is_rate = false;
+
+    std::vector<planned_queue> all() const {
+        return is_rate ? std::vector{permits, line, starts} : std::vector{permits, line};
+    }
 };
 
 /// *Errors*: throws queue_name_error.
@@ -22,7 +28,8 @@ inline limit_queues plan_limit_queues(const std::string& limit_name, bool is_rat
     table arguments;
     arguments.append("x-queue-type", "quorum");
     arguments.append("x-expires", std::int64_t{expiry.count()});
-    return {{name, arguments}, {name + ".waiting", arguments}, {name + ".starts", arguments}};
+    return {
+        {name, arguments}, {name + ".waiting", arguments}, {name + ".starts", arguments}, is_rate};
 }
 
 } // namespace taskwire::tools
