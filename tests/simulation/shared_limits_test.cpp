@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <functional>
 #include <map>
@@ -24,12 +25,11 @@ struct subscriptions {
 };
 
 struct model_worker {
-    explicit model_worker(const scheduler_options& options)
-        : tasks(options), held(options.shared_limits.size()) {}
+    explicit model_worker(const scheduler_options& options) : tasks(options) {}
 
     scheduler tasks;
-    std::vector<subscriptions> held;
-    std::uint64_t epoch = 0; // of its connection for permits
+    std::array<subscriptions, 2> held = {}; // of --shared-jobs and --shared-rate
+    std::uint64_t epoch = 0;                // of its connection for permits
     time_point cut_off_until = {};
     time_point wakes_at = never;
     std::uint64_t running = 0;
@@ -37,14 +37,14 @@ struct model_worker {
     bool is_dead = false;
 };
 
-/// The work queue never runs empty, and faults affect only the permits.
+/// The work queue never runs empty. Except for lose_claims(), faults affect only the permits.
 class world {
   public:
     world(std::vector<permit_limit> limits, duration run_time, std::uint32_t seed = 1,
           std::size_t worker_count = 6)
-        : limits_(std::move(limits)), run_time_(run_time), random_(seed), dead_(limits_.size()) {
+        : limits_(std::move(limits)), run_time_(run_time), random_(seed) {
         while (workers_.size() < worker_count)
-            add_worker();
+            add_worker(limits_);
     }
 
     /// Returns how many tasks have started.
@@ -60,12 +60,14 @@ class world {
         return starts_.size() - before;
     }
 
+    /// It has only the first of the limits.
+    void add_worker_with_one_limit() { add_worker({limits_.front()}); }
     void replace_busy_worker() {
         model_worker& victim = *std::ranges::max_element(workers_, {}, &model_worker::running);
         victim.is_dead = true;
         running_ -= std::exchange(victim.running, 0);
         std::ranges::fill(victim.held, subscriptions{});
-        add_worker();
+        add_worker(limits_);
     }
     void restart_broker() {
         revive_node();
@@ -77,15 +79,25 @@ class world {
         for (model_worker& each : workers_) {
             if (each.running == 0)
                 continue;
-            for (std::size_t limit = 0; limit < limits_.size(); ++limit)
+            for (std::size_t limit = 0; limit < dead_.size(); ++limit)
                 dead_[limit] += each.held[limit].permits;
             disconnect(each, draw(4s));
+        }
+    }
+    /// The running tasks are never delivered again, as if other workers had taken them.
+    void lose_claims() {
+        has_lost_claims_ = true;
+        for (model_worker& each : workers_) {
+            each.tasks.on_disconnected(now_);
+            each.tasks.on_connected(false, now_);
+            drive(each);
         }
     }
     void revive_node() { std::ranges::fill(dead_, 0); }
 
     std::uint64_t greatest_overlap() const { return greatest_overlap_; }
     std::uint64_t request_count() const { return request_count_; }
+    std::uint64_t handed_back_count() const { return handed_back_count_; }
     bool has_served_all() const {
         return std::ranges::count(workers_, 0U, &model_worker::start_count) == 0;
     }
@@ -109,9 +121,9 @@ class world {
         });
     }
 
-    void add_worker() {
+    void add_worker(const std::vector<permit_limit>& limits) {
         model_worker& added = workers_.emplace_back(scheduler_options{
-            .slot_count = 4, .prefetch = 4, .seed = random_(), .shared_limits = limits_});
+            .slot_count = 4, .prefetch = 4, .seed = random_(), .shared_limits = limits});
         added.tasks.open_queue(0, {}, now_);
         added.tasks.on_connected(false, now_);
         drive(added);
@@ -130,10 +142,9 @@ class world {
         while (const auto next = which.tasks.next_action())
             execute(which, *next);
         time_point due = which.tasks.deadline();
-        for (std::size_t limit = 0; limit < limits_.size(); ++limit) {
-            permit_pool& pool = which.tasks.permit_pools()[limit];
+        for (permit_pool& pool : which.tasks.permit_pools()) {
             if (const auto request = pool.next_request(now_))
-                send(which, limit, *request);
+                send(which, pool, *request);
             due = std::min(due, pool.request_at());
         }
         if (due >= which.wakes_at)
@@ -156,11 +167,16 @@ class world {
             after(latency(), by, [this, &by] { by.tasks.on_polled(0, queue_counts{ready}, now_); });
         } else if (const auto* fetch = std::get_if<action::fetch>(&next)) {
             for (const permit_pool& each : by.tasks.permit_pools())
-                REQUIRE(each.room(now_) >= fetch->count);
+                REQUIRE((has_lost_claims_ || each.room(now_) >= fetch->count));
             after(latency(), by, [this, &by, request = *fetch] {
                 for (std::size_t count = 0; count < request.count; ++count)
-                    by.tasks.on_delivery({}, {}, now_);
+                    by.tasks.on_delivery({}, {.identity = {.id = "task"}}, now_);
                 by.tasks.on_fetched(request, std::uint32_t{ready}, now_);
+            });
+        } else if (const auto* copy = std::get_if<action::publish>(&next)) {
+            ++handed_back_count_;
+            after(latency(), by, [this, &by, number = copy->number] {
+                by.tasks.on_published(number, publish_result::confirmed, now_);
             });
         } else if (const auto* run = std::get_if<action::run>(&next)) {
             starts_.push_back(now_);
@@ -175,10 +191,10 @@ class world {
         }
     }
 
-    void send(model_worker& from, std::size_t limit, permit_request request) {
+    void send(model_worker& from, permit_pool& pool, permit_request request) {
         ++request_count_;
-        after(latency(), from, [this, &from, limit, request, epoch = from.epoch] {
-            permit_pool& pool = from.tasks.permit_pools()[limit];
+        after(latency(), from, [this, &from, &pool, request, epoch = from.epoch] {
+            const std::size_t limit = pool.limit().is_rate() ? 1 : 0;
             if (epoch != from.epoch)
                 return;
             if (now_ < from.cut_off_until)
@@ -208,7 +224,7 @@ class world {
     std::vector<permit_limit> limits_;
     duration run_time_;
     std::mt19937 random_;
-    std::vector<std::uint64_t> dead_; // consumers, by limit
+    std::array<std::uint64_t, 2> dead_ = {}; // consumers, by limit
     time_point now_{1h};
     std::multimap<time_point, std::function<void()>> events_;
     std::deque<model_worker> workers_;
@@ -216,6 +232,8 @@ class world {
     std::uint64_t running_ = 0;
     std::uint64_t greatest_overlap_ = 0;
     std::uint64_t request_count_ = 0;
+    std::uint64_t handed_back_count_ = 0;
+    bool has_lost_claims_ = false;
 };
 
 } // namespace
@@ -273,12 +291,34 @@ TEST_SUITE("shared limits") {
         }
     }
 
+    TEST_CASE("workers that wait for a slow rate leave the shared jobs to others") {
+        world all({{1}, permits_for_rate(1, 1h)}, 500ms, 1, 3);
+        all.add_worker_with_one_limit();
+        CHECK(all.run_for(30s) >= 54);
+    }
+
+    TEST_CASE("workers that start together spread a shared rate over the second") {
+        for (std::uint32_t seed = 1; seed <= 3; ++seed) {
+            world all({permits_for_rate(10, 1s)}, 20ms, seed);
+            CHECK(all.run_for(10s) >= 90);
+            CHECK(all.most_starts_in(200ms) <= 5);
+        }
+    }
+
     TEST_CASE("fifty waiting workers make three requests a second each, at most") {
         world all({{1}}, 20min, 1, 51);
         all.run_for(160s); // until all are overdue
         const std::uint64_t before = all.request_count();
         all.run_for(10s);
         CHECK(all.request_count() - before <= 50 * 3 * 10);
+    }
+
+    TEST_CASE("the search for a redelivery hands other tasks back, and gives up") {
+        world all({{1}}, 1h, 1, 1);
+        all.run_for(1s);
+        all.lose_claims();
+        CHECK(all.run_for(10min) == 0);
+        CHECK(all.handed_back_count() == 3);
     }
 
     TEST_CASE("a permit is not used while the broker is silent") {

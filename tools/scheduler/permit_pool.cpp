@@ -21,6 +21,8 @@ constexpr std::chrono::seconds line_interval{1};
 constexpr std::chrono::milliseconds attempt_gap{60};
 constexpr std::chrono::milliseconds attempt_pause_min{100};
 constexpr std::chrono::seconds attempt_pause_max{10};
+/// Acquiring a permit takes too long for workers to keep their starts less far apart.
+constexpr std::chrono::milliseconds spacing_min{40};
 /// Both are well within reclaim_time.
 constexpr std::chrono::milliseconds holder_restore_pause{250};
 constexpr std::chrono::milliseconds other_restore_pause{2'000};
@@ -38,8 +40,8 @@ permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanosecond
         --count;
     const auto period = window / static_cast<std::int64_t>(start_count / count);
     // Commands differ in how long they take to start.
-    const auto margin =
-        std::min<std::chrono::nanoseconds>(period / 100, std::chrono::milliseconds{20});
+    const std::chrono::nanoseconds margin =
+        period < std::chrono::seconds{1} ? period / 100 : std::chrono::milliseconds{20};
     return {count, period + margin};
 }
 
@@ -53,13 +55,15 @@ void permit_pool::update(const permit_demand& demand, time_point now) {
     retire(demand, now);
     std::erase_if(permits_,
                   [now](const permit& each) { return each.is_retiring && each.free_at <= now; });
-    const std::uint64_t missing =
-        std::min(saturating_sub(demand.taken + demand.wanted, count_free(now)),
-                 saturating_sub(limit_.count, permits_.size()));
+    const std::uint64_t lacking = saturating_sub(demand.taken + demand.wanted, count_free(now));
+    const std::uint64_t missing = std::min(lacking, saturating_sub(limit_.count, permits_.size()));
     if (std::exchange(missing_count_, missing) > 0 || missing > 0)
         missed_at_ = now;
     if (now >= missed_at_ + permit_idle_max)
         waiting_since_ = never;
+    if (now >= missed_at_ + limit_.period && phase_ == phase::idle)
+        last_count_ = permits_.size();
+    is_reached_ = demand.has_tasks && (is_waiting() || (lacking > 0 && missing == 0));
 }
 
 void permit_pool::end_runs(std::uint64_t running, time_point now) {
@@ -183,6 +187,8 @@ void permit_pool::on_answer(std::uint64_t number, time_point now) {
     case roll_call:
         return on_roll_call(number, now);
     case count:
+        if (gives_way(number, now))
+            return;
         if (phase_ == phase::idle)
             return on_first_count(number, now);
         if (number <= limit_.count || (dead_count_ == 0 && now < roll_call_at_))
@@ -218,6 +224,20 @@ void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
         end_attempt(taken, now);
 }
 
+/// A count that has grown means that another worker has just started a task. Waiting for the next
+/// gap spreads the permits of a rate over its period, and they keep that rhythm.
+bool permit_pool::gives_way(std::uint64_t taken, time_point now) {
+    const std::uint64_t others = saturating_sub(taken, candidate_count_);
+    const bool has_grown = others > std::exchange(last_count_, taken);
+    if (!has_grown || others >= limit_.count || limit_.spacing() < spacing_min)
+        return false;
+    last_count_ = others;
+    candidate_count_ = 0;
+    phase_ = phase::idle;
+    attempt_at_ = now + limit_.spacing() * static_cast<std::int64_t>(75 + random_() % 51) / 100;
+    return true;
+}
+
 void permit_pool::on_roll_call(std::uint64_t live, time_point now) {
     const std::uint64_t dead = live == 0 ? dead_count_ : saturating_sub(counted_, live);
     // The workers of a node that has just died may still be running their tasks.
@@ -236,10 +256,7 @@ void permit_pool::end_attempt(std::uint64_t taken, time_point now) {
     missing_count_ = saturating_sub(missing_count_, granted);
     phase_ = phase::idle;
     waiting_since_ = granted > 0 ? never : std::min(waiting_since_, now);
-    // The permits of a rate are acquired at its pace, which spreads the starts over the period.
-    const auto spacing = limit_.count > 1 ? limit_.period / static_cast<std::int64_t>(limit_.count)
-                                          : std::chrono::nanoseconds{0};
-    attempt_at_ = std::max(attempt_at_, now + (granted > 0 ? spacing : draw_pause(now)));
+    attempt_at_ = std::max(attempt_at_, now + (granted > 0 ? limit_.spacing() : draw_pause(now)));
 }
 
 /// The pause grows with the line, so the broker's load does not. It shrinks with the number of

@@ -17,6 +17,10 @@ struct permit_limit {
     std::chrono::nanoseconds period{0};
 
     bool is_rate() const { return period.count() > 0; }
+    /// The time between evenly spread starts; zero if a single permit spreads them already.
+    std::chrono::nanoseconds spacing() const {
+        return count > 1 ? period / static_cast<std::int64_t>(count) : std::chrono::nanoseconds{0};
+    }
     /// True if the period is too long for an exiting worker to wait for its end. The broker then
     /// keeps a record of each start, which counts as a taken permit until it expires.
     bool records_starts() const { return count == 1 && period > std::chrono::milliseconds{1'100}; }
@@ -30,6 +34,7 @@ struct permit_demand {
     std::uint64_t running = 0;
     std::uint64_t taken = 0;  // their tasks are in the worker, or on their way to it
     std::uint64_t wanted = 0; // their tasks are ready in the broker, and slots are free
+    bool has_tasks = true;    // false if the worker only wants to probe an empty queue
 };
 
 /// A request to the broker. Its answer is a number.
@@ -80,8 +85,8 @@ class permit_pool {
     void on_failure(time_point now);
 
     const permit_limit& limit() const { return limit_; }
-    /// True if the worker has a task to start, and other workers have the permits.
-    bool is_waiting() const { return waiting_since_ != never; }
+    /// True if the worker has a task and a slot for it, but all permits are taken.
+    bool is_reached() const { return is_reached_; }
     /// When the period of the last start ends.
     time_point occupied_until() const { return occupied_until_; }
 
@@ -95,12 +100,15 @@ class permit_pool {
     };
     enum class phase { lost, idle, verifying, calling_roll };
 
+    /// True if other workers have the permits that this one needs.
+    bool is_waiting() const { return waiting_since_ != never; }
     std::uint64_t count_free(time_point at) const;
     void end_runs(std::uint64_t running, time_point now);
     void retire(const permit_demand& demand, time_point now);
     time_point line_due_at() const;
     permit_request choose_request(time_point now) const;
     void on_first_count(std::uint64_t taken, time_point now);
+    bool gives_way(std::uint64_t taken, time_point now);
     void on_roll_call(std::uint64_t live, time_point now);
     void end_attempt(std::uint64_t taken, time_point now);
     std::chrono::nanoseconds draw_pause(time_point now);
@@ -114,10 +122,12 @@ class permit_pool {
     time_point trusted_until_ = {};
     time_point occupied_until_ = {};
     bool has_failed_ = false;
+    bool is_reached_ = false;
 
     std::uint64_t consumer_count_ = 0;
     std::uint64_t candidate_count_ = 0; // consumers that are not permits yet
     std::uint64_t missing_count_ = 0;   // permits that the worker would use now
+    std::uint64_t last_count_ = 0;      // of taken permits, since the worker has missed any
     time_point missed_at_ = {};
     time_point attempt_at_ = {};
 

@@ -13,7 +13,9 @@
 namespace taskwire::tools::scheduling {
 
 /// The scheduler's view of the limits that it shares with other workers: a run needs a permit from
-/// each pool. All workers acquire them in the same order, so none can deadlock with another.
+/// each pool. It holds a permit of the first pool while it waits for the second, so a slow rate
+/// comes first. A fast rate comes last, or each start would move a permit of --shared-jobs to
+/// another worker. The two orders cannot deadlock: a slow rate leaves permits over for a fast one.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class shared_limiter {
   public:
@@ -21,6 +23,9 @@ class shared_limiter {
         : actions_(actions), slot_count_(options.slot_count) {
         for (const permit_limit& each : options.shared_limits)
             pools_.emplace_back(each, options.seed);
+        std::ranges::partition(pools_, [](const permit_pool& each) {
+            return each.limit().is_rate() && each.limit().count <= slow_rate_permits_max;
+        });
     }
 
     /// Asks for the permits that the room could use, and reduces it to those that are here.
@@ -50,13 +55,16 @@ class shared_limiter {
     std::span<permit_pool> pools() { return pools_; }
 
   private:
+    static constexpr std::uint64_t slow_rate_permits_max = 2;
+
     permit_demand measure_demand(const capacity& room, const poller& source, time_point now) const {
-        permit_demand result;
+        permit_demand result{.has_tasks = false};
         std::uint64_t possible = 0;
         for (std::size_t queue = 0; queue < room.queues.size(); ++queue) {
             const queue_capacity& own = room.queues[queue];
             const std::uint64_t taken = own.held + source.incoming(queue, now);
             const std::uint64_t ready = source.backlog(queue, now);
+            result.has_tasks = result.has_tasks || own.held > 0 || source.expects_tasks(queue);
             result.running += own.running;
             result.taken += std::min(batches_for(taken, own.batch_size), own.run_limit);
             possible += std::min(batches_for(taken + ready, own.batch_size), own.run_limit);

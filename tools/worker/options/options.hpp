@@ -86,6 +86,7 @@ struct worker_options {
     std::chrono::milliseconds batch_wait{200};
     std::optional<std::uint16_t> batch_size;
     std::vector<scheduling::permit_limit> shared_limits; // --shared-jobs, then --shared-rate
+    std::string shared_rate_text;
     std::string limit_name;
 
     output_mode printing = output_mode::automatic;

@@ -187,6 +187,10 @@ void complete_shared_limits(const raw_scheduling& raw, worker_options& options) 
 } // namespace
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
+    const auto read_shared_rate = [&out](const std::string& text, scheduling::permit_limit& to) {
+        out.shared_rate_text = text;
+        return parse_shared_rate(text, to);
+    };
     return {
         "Queues, rate and batches",
         {{"--queue", takes::texts("NAME[:N]", raw.queues),
@@ -207,9 +211,10 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "The default is what the rate allows in 100ms, and at least 1."},
          {"--shared-jobs", takes::number(raw.shared_jobs, {1, job_count_max}),
           "Run at most N tasks at once, over all workers",
-          "Give every worker the same value. --jobs still limits each worker. This is a throttle, "
-          "not a lock: the command of a frozen or disconnected worker can overlap with another."},
-         {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, parse_shared_rate),
+          "Give every worker the same value, up to 1000. --jobs still limits each worker. This is "
+          "a throttle, not a lock: the command of a frozen or disconnected worker can overlap with "
+          "another."},
+         {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, read_shared_rate),
           "Limit how often tasks start, over all workers",
           "Give every worker the same value, from 1/d to 1000/s. Retries count as starts."},
          {"--shared-limit", takes::text("NAME", out.limit_name),
@@ -275,7 +280,9 @@ void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
     complete_shared_limits(raw, options);
     if (options.rate.interval.count() == 0) {
         if (raw.burst)
-            throw usage_error("--burst needs a --rate");
+            throw usage_error(raw.shared_rate
+                                  ? "--burst applies only to --rate, not to --shared-rate"
+                                  : "--burst needs a --rate");
         return;
     }
     const auto soon =

@@ -257,6 +257,8 @@ health::response monitor::respond(const health::request& asked) const {
     for (const work_queue& each : driver_.queues())
         state.ready_tasks.push_back(state.is_connected ? samples_.ready(each.number)
                                                        : std::nullopt);
+    if (!limits_.empty())
+        state.is_shared_limit_reached = std::ranges::any_of(limits_, &shared_limit::is_reached);
     return {200, metrics_.render(state)};
 }
 
@@ -280,8 +282,8 @@ worker_report monitor::report_on(std::size_t queue) const {
                          .failed_queue = of.failed,
                          .lease_queues = of.leases.queues()};
     for (const shared_limit& each : limits_)
-        if (result.waiting_for.empty())
-            result.waiting_for = each.awaited_option();
+        if (result.waiting_for.empty() && each.is_reached())
+            result.waiting_for = each.setting();
     const auto now = clock::now();
     for (const auto& [number, each] : driver_.tasks().held_tasks()) {
         if (each.queue() != queue)

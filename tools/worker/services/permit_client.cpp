@@ -1,5 +1,6 @@
 #include <worker/services/permit_client.hpp>
 
+#include <broker/errors.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/side_channel.hpp>
 #include <io/escalate.hpp>
@@ -10,6 +11,7 @@
 #include <asio/detached.hpp>
 
 #include <algorithm>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -22,10 +24,19 @@ constexpr std::chrono::hours line_renewal_interval{1};
 constexpr std::uint64_t permit_roll_rounds = 4;
 constexpr std::chrono::seconds permit_roll_time_max{1};
 
+bool is_over_connection_limit(const error& fault) {
+    return fault.code() == reply_code::not_allowed && fault.reason() != nullptr &&
+           fault.reason()->text.find("connection limit") != std::string::npos;
+}
+
 } // namespace
 
-permit_client::permit_client(const strand& executor, carrier& control, settings options)
-    : strand_(executor), control_(control), options_(std::move(options)), has_heard_(executor) {}
+permit_client::permit_client(connections& over, settings options)
+    : strand_(over.executor()),
+      main_(over.main()),
+      control_(over.control()),
+      options_(std::move(options)),
+      has_heard_(strand_) {}
 
 asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request request) {
     using kind = scheduling::permit_request::kind;
@@ -50,6 +61,13 @@ asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request
     co_return answer;
 }
 
+/// The client would restore them, even those that are no longer needed.
+void permit_client::drop_consumers() {
+    for (const auto& [number, each] : std::exchange(permits_, {}))
+        each.close(asio::detached);
+    place_in_line_ = {};
+}
+
 void permit_client::close() {
     is_closed_ = true;
     abort_connect_.emit(asio::cancellation_type::terminal);
@@ -61,9 +79,9 @@ void permit_client::close() {
 
 /// Consumers that have survived a failure stay, because their tasks may be running.
 asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
-    if (!connection_ || connection_.reason())
+    if (!uses_main_ && (!connection_ || connection_.reason()))
         co_await connect();
-    questions_ = co_await connection_.open_channel();
+    questions_ = co_await open_channel();
     co_await declare(options_.queues.permits);
     co_await hold(permit_count);
     co_await declare(options_.queues.line);
@@ -82,6 +100,12 @@ asio::awaitable<void> permit_client::connect() {
     auto token = asio::bind_cancellation_slot(abort_connect_.slot(), asio::use_awaitable);
     try {
         connection_ = co_await asio::co_spawn(strand_, connection::connect(strand_, to), token);
+    } catch (const error& fault) {
+        if (!is_over_connection_limit(fault))
+            throw;
+        connection_ = {};
+        uses_main_ = true;
+        co_return;
     } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
         if (!is_closed_)
             throw;
@@ -95,13 +119,52 @@ asio::awaitable<void> permit_client::connect() {
     });
 }
 
-/// A queue with other arguments is refused: a permit would swallow its messages.
+asio::awaitable<channel> permit_client::open_channel() {
+    return connection_ ? connection_.open_channel() : main_.open_channel();
+}
+
+asio::awaitable<channel> permit_client::open_channel_to_publish() {
+    channel opened;
+    try {
+        opened = co_await control_.open_channel();
+    } catch (const error& fault) {
+        if (!is_over_connection_limit(fault))
+            throw;
+    }
+    if (!opened)
+        opened = co_await open_channel();
+    co_return opened;
+}
+
+asio::awaitable<consumer> permit_client::subscribe(const std::string& name) {
+    return connection_ ? consumer::open(connection_, name, permit_consumer)
+                       : main_.open_consumer(name, permit_consumer);
+}
+
+/// A queue with other arguments is refused: a permit would swallow its messages. Without the
+/// configure permission, it only has to exist.
 asio::awaitable<void> permit_client::declare(planned_queue plan) {
     const spec::queue::declare request{.queue = plan.name(),
                                        .passive = options_.must_exist,
                                        .durable = true,
                                        .arguments = plan.arguments().view()};
-    co_await questions_.request(request);
+    std::optional<error> refusal;
+    try {
+        co_await questions_.request(request);
+        co_return;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+        refusal.emplace(fault);
+    }
+    questions_ = co_await open_channel();
+    try {
+        co_await read_queue_counts(questions_, plan.name());
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_found || is_away(fault))
+            throw;
+        throw *refusal;
+    }
 }
 
 /// A basic.get restarts the queue's expiry, and fails without a leader or the read permission.
@@ -119,7 +182,7 @@ asio::awaitable<void> permit_client::hold(std::uint64_t permit_count) {
         co_await last.cancel();
     }
     while (permits_.size() < permit_count) {
-        const consumer added = co_await consumer::open(connection_, queue(), permit_consumer);
+        const consumer added = co_await subscribe(queue());
         permits_.emplace(++last_number_, added);
         asio::co_spawn(strand_, listen(last_number_, added), escalate);
     }
@@ -138,7 +201,7 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
             has_heard_.now();
         }
     } catch (const error& fault) {
-        if (permits_.erase(number) > 0 && !connection_.reason())
+        if (permits_.erase(number) > 0 && (!connection_ || !connection_.reason()))
             options_.on_lost(fault);
     }
 }
@@ -164,10 +227,22 @@ asio::awaitable<std::uint64_t> permit_client::count_starts() {
 }
 
 asio::awaitable<publish_outcome> permit_client::record_start(std::chrono::milliseconds time) {
-    const std::string expiration = std::to_string(time.count());
+    return publish(options_.queues.starts.name(), std::to_string(time.count()));
+}
+
+asio::awaitable<publish_outcome> permit_client::publish(std::string name, std::string expiration) {
     const spec::basic::properties properties{.delivery_mode = 2, .expiration = expiration};
-    publish_outcome outcome =
-        co_await control_.publish(options_.queues.starts.name(), properties, "");
+    try {
+        publish_outcome outcome = co_await control_.publish(name, properties, "");
+        co_return outcome;
+    } catch (const error& fault) {
+        if (!is_over_connection_limit(fault))
+            throw;
+    }
+    auto opening = connection_ ? publisher::open(connection_) : main_.open_publisher();
+    const publisher on = co_await std::move(opening);
+    const spec::basic::publish method{.routing_key = name, .mandatory = true};
+    publish_outcome outcome = co_await on.publish(method, properties, std::string_view{});
     co_return outcome;
 }
 
@@ -179,7 +254,7 @@ asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {
         co_await place.cancel();
     }
     if (joins && !is_in_line)
-        place_in_line_ = co_await consumer::open(connection_, name, permit_consumer);
+        place_in_line_ = co_await subscribe(name);
     if (clock::now() >= renew_at_)
         co_await renew(name);
     const queue_counts counts = co_await read_queue_counts(questions_, name);
@@ -196,7 +271,7 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     heard_.clear();
     try {
         const std::shared_ptr<const void> user = control_.user_token();
-        const channel on = co_await control_.open_channel();
+        const channel on = co_await open_channel_to_publish();
         const spec::basic::publish method{.routing_key = queue()};
         for (std::uint64_t number = 0; number < taken * permit_roll_rounds; ++number) {
             const spec::basic::properties properties{.correlation_id = id, .timestamp = number};
@@ -205,7 +280,7 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
         const auto deadline = clock::now() + permit_roll_time_max;
         while (roll_call_id_ == id && heard_.size() < permit_roll_rounds && clock::now() < deadline)
             co_await has_heard_.wait_until(deadline);
-    } catch (const error&) { // of the control connection, so the permits are safe
+    } catch (const error&) { // a loss of the permits is reported by itself
         roll_call_id_.clear();
     }
     if (std::exchange(roll_call_id_, {}) != id || heard_.size() < permit_roll_rounds)

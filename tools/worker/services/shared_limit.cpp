@@ -15,6 +15,7 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::chrono::seconds last_start_wait_max{2};
+constexpr std::chrono::seconds record_check_interval{1};
 constexpr std::chrono::seconds record_retry_pause{5};
 
 } // namespace
@@ -25,7 +26,7 @@ shared_limit::shared_limit(const service_context& context, scheduling::permit_po
       context_(context),
       pool_(pool),
       on_fatal_(std::move(on_fatal)),
-      client_(context.executor, context.over.control(),
+      client_(context.over,
               {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
                .records_starts = pool.limit().records_starts(),
                .must_exist = context.options.shared.must_exist,
@@ -35,6 +36,12 @@ shared_limit::shared_limit(const service_context& context, scheduling::permit_po
 
 std::string_view shared_limit::option() const {
     return pool_.limit().is_rate() ? "--shared-rate" : "--shared-jobs";
+}
+
+std::string shared_limit::setting() const {
+    return fmt::format("{} {}", option(),
+                       pool_.limit().is_rate() ? context_.options.shared_rate_text
+                                               : std::to_string(pool_.limit().count));
 }
 
 asio::awaitable<void> shared_limit::run() {
@@ -64,44 +71,97 @@ void shared_limit::on_scheduled() {
         wake();
     if (pool_.limit().records_starts() && recording_until_ != pool_.occupied_until()) {
         recording_until_ = pool_.occupied_until();
-        asio::co_spawn(context_.executor, record_start(recording_until_), escalate);
+        asio::co_spawn(context_.executor, keep_record(recording_until_), escalate);
     }
-    if (pool_.is_waiting() && !std::exchange(has_waited_, true))
-        context_.log.info(fmt::format("{} of '{}' is reached; tasks wait in the queue", option(),
+    if (is_reached() && !std::exchange(has_waited_, true))
+        context_.log.info(fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(),
                                       context_.options.limit_name));
 }
 
-// --- the end
+// --- the record of a start, which holds a slow rate after this worker has exited
+
+asio::awaitable<void> shared_limit::check_permission() {
+    if (!pool_.limit().records_starts())
+        co_return;
+    try {
+        const publish_outcome outcome = co_await client_.try_publishing();
+        fail_if_forbidden(outcome);
+    } catch (const error& fault) {
+        context_.log.detail(
+            fmt::format("cannot check the permission to publish: {}", fault.what()));
+    }
+    co_await context_.over.control().rest(); // an alarm may have blocked it now
+}
+
+void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
+    if (outcome.code() != reply_code::access_refused)
+        return;
+    const advice reason = advise(outcome.code(), outcome.text(), context_.queues.front().context);
+    on_fatal_({fmt::format("cannot record starts for {}: {}", setting(), reason.problem),
+               "a rate below 55/m needs the write permission on 'amq.default'", reason.code});
+}
+
+asio::awaitable<void> shared_limit::keep_record(clock::time_point until) {
+    while (clock::now() < until && !is_stopped()) {
+        if (recorded_until_ == until && problem_.empty())
+            co_await check_record(until);
+        if (recorded_until_ < until)
+            co_await record_start(until);
+        const auto pause = recorded_until_ < until ? record_retry_pause : record_check_interval;
+        if (!is_stopped())
+            co_await record_pause_.wait_until(std::min(until, clock::now() + pause));
+    }
+}
 
 asio::awaitable<void> shared_limit::record_start(clock::time_point until) {
-    for (auto now = clock::now(); now < until && !is_stopped(); now = clock::now()) {
-        std::string obstacle;
-        try {
-            const publish_outcome outcome = co_await client_.record_start(
-                std::chrono::ceil<std::chrono::milliseconds>(until - now));
-            if (outcome.confirmed()) {
-                recorded_until_ = std::max(recorded_until_, until);
-                recorded_.now();
-                break;
-            }
-            obstacle = outcome.text();
-        } catch (const error& fault) {
-            obstacle = explain(fault).problem;
+    std::string obstacle;
+    try {
+        const auto left = std::max<clock::duration>(until - clock::now(), {});
+        const publish_outcome outcome =
+            co_await client_.record_start(std::chrono::ceil<std::chrono::milliseconds>(left));
+        if (outcome.confirmed()) {
+            recorded_until_ = std::max(recorded_until_, until);
+            recorded_.now();
+            co_return;
         }
-        if (is_stopped())
-            break;
+        fail_if_forbidden(outcome);
+        obstacle = outcome.text();
+    } catch (const error& fault) {
+        obstacle = explain(fault).problem;
+    }
+    if (!is_stopped())
         context_.log.warning_once(
             fmt::format("cannot record a start for --shared-rate, so the next "
                         "task can start early if this worker exits: {}",
                         obstacle));
-        co_await record_pause_.wait_for(record_retry_pause);
-    }
 }
+
+/// AMQP does not show policies, so only a record that goes early reveals a message-ttl.
+asio::awaitable<void> shared_limit::check_record(clock::time_point until) {
+    try {
+        const std::uint64_t count = co_await client_.count_starts();
+        if (count > 0 || is_stopped() || clock::now() + record_check_interval >= until)
+            co_return;
+    } catch (const error&) { // run() gets it too, on the same channel
+        co_return;
+    }
+    recorded_until_ = {};
+    context_.log.warning_once(fmt::format(
+        "the broker has dropped the record of a start early, so {} holds only while this worker "
+        "runs; exempt '{}' from message-ttl policies",
+        setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
+}
+
+// --- the end
 
 asio::awaitable<void> shared_limit::await_last_start() {
     const auto deadline = std::min(pool_.occupied_until(), clock::now() + last_start_wait_max);
     while (recorded_until_ < pool_.occupied_until() && clock::now() < deadline)
         co_await recorded_.wait_until(deadline);
+    if (std::max(recorded_until_, clock::now()) < pool_.occupied_until())
+        context_.log.warning(fmt::format("the broker has not confirmed the record of the last "
+                                         "start, so the next task can exceed {}",
+                                         setting()));
 }
 
 void shared_limit::close() {
@@ -114,12 +174,22 @@ void shared_limit::close() {
 void shared_limit::on_restored() {
     has_worked_ = true;
     problem_.clear();
-    if (std::exchange(is_reported_, false)) {
-        context_.log.info(
-            fmt::format("{} can be checked again; tasks start in {}, after the running ones of all "
-                        "workers have been counted",
-                        option(), spell_duration(scheduling::permit_pool::reclaim_time)));
-    }
+    if (client_.uses_main())
+        context_.log.warning_once(fmt::format(
+            "the broker refuses a connection for {}, so the worker uses its first; the limit "
+            "can now be exceeded after a broker restart",
+            option()));
+    if (std::exchange(is_reported_, false))
+        context_.log.info(fmt::format(
+            "{} can be checked again; tasks start in {}, when the other workers have reconnected",
+            option(), spell_duration(scheduling::permit_pool::reclaim_time)));
+}
+
+void shared_limit::on_main_lost(const error& cause) {
+    if (!client_.uses_main())
+        return;
+    client_.drop_consumers();
+    on_failure(cause);
 }
 
 void shared_limit::on_failure(const error& fault) {
@@ -137,7 +207,8 @@ void shared_limit::on_failure(const error& fault) {
 
 advice shared_limit::explain(const error& fault) const {
     advice_context about = context_.queues.front().context;
-    about.queue = client_.queue();
+    if (fault.code() != reply_code::precondition_failed) // at a queue limit, prune the work queue
+        about.queue = client_.queue();
     advice result = advise(fault, about);
     if (!is_channel_error(fault) || fault.reason() == nullptr)
         return result;
@@ -147,7 +218,7 @@ advice shared_limit::explain(const error& fault) const {
                                     "queues whose names start with '{}'",
                                     about.queue);
     else if (fault.code() == reply_code::not_found)
-        result.remedy = "create it as a quorum queue, or remove --must-exist";
+        result.remedy = "remove --must-exist, or create the queues that taskwire topology lists";
     else if (result.problem.find("inequivalent") != std::string::npos)
         result.remedy = "delete that queue if nothing else uses it, or give another --shared-limit";
     return result;

@@ -19,7 +19,10 @@ class shared_limit : public service {
     shared_limit(const service_context& context, scheduling::permit_pool& pool,
                  std::function<void(const advice&)> on_fatal);
 
+    /// Before the worker takes tasks: it fails if the user may not record starts.
+    asio::awaitable<void> check_permission();
     asio::awaitable<void> run();
+    void on_main_lost(const error& cause);
     /// Call it whenever the scheduler has had an input.
     void on_scheduled();
     /// The broker was down when the worker started, so others may still have to reclaim permits.
@@ -30,15 +33,19 @@ class shared_limit : public service {
 
     /// Why the worker cannot know whether it is within the limit; "" if it can.
     const std::string& problem() const { return problem_; }
-    /// The option, if other workers have the permits that this one needs; otherwise "".
-    std::string_view awaited_option() const { return pool_.is_waiting() ? option() : ""; }
+    bool is_reached() const { return pool_.is_reached(); }
+    /// Such as "--shared-rate 5/s".
+    std::string setting() const;
 
   private:
     std::string_view option() const;
     void on_restored();
     void on_failure(const error& fault);
     advice explain(const error& fault) const;
+    asio::awaitable<void> keep_record(clock::time_point until);
     asio::awaitable<void> record_start(clock::time_point until);
+    asio::awaitable<void> check_record(clock::time_point until);
+    void fail_if_forbidden(const publish_outcome& outcome);
 
     const service_context& context_;
     scheduling::permit_pool& pool_;
