@@ -192,6 +192,10 @@ asio::awaitable<void> worker::open() {
     if (lifecycle_.has_error())
         co_return;
     co_await over_.control().rest();
+    for (shared_limit& each : limits_)
+        co_await each.check_permission();
+    if (lifecycle_.has_error())
+        co_return;
     // The services open their channels now, when reaching a limit costs no task its connection.
     if (!options_.skips_roll_call && !options_.shared.must_exist)
         co_await join_roll_calls();

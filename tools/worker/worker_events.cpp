@@ -102,6 +102,8 @@ void worker::on_connection_event(const any_client_event& event) {
         for (roll_call_responder& each : responders_)
             each.stop_listening();
         driver_.call(&scheduling::scheduler::on_disconnected);
+        for (shared_limit& each : limits_)
+            each.on_main_lost(cause);
     }
     if (std::holds_alternative<client_event::recovered>(event)) {
         driver_.on_reconnected();
