@@ -8,6 +8,7 @@
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
 #include <task_format/format.hpp>
+#include <task_format/limit_queues.hpp>
 #include <task_format/task_parser.hpp>
 
 #include <fmt/format.h>
@@ -32,6 +33,13 @@ struct delete_options {
     bool is_confirmed = false;
 };
 
+/// The queues that hold no tasks.
+struct state_queues {
+    bool has_schedule = false;
+    std::vector<std::string> of_limits;
+    std::vector<std::string> limits_in_use;
+};
+
 command_help delete_help() {
     return {
         .summary = "delete a queue and everything that belongs to it",
@@ -40,8 +48,9 @@ command_help delete_help() {
                      {"taskwire delete -y mails", "does not ask"},
                      {"taskwire delete --retry 7s mails", "if the workers had unusual delays"}},
         .description =
-            {"This deletes QUEUE with its tasks, its failed, retry and lease queues and its pause "
-             "marker. It refuses while workers or other consumers are connected.",
+            {"This deletes QUEUE with its tasks, its failed, retry and lease queues, its pause "
+             "marker and the shared limits of that name. It refuses while workers or other "
+             "consumers are connected.",
              "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
              "come from QUEUE, and a failed queue with another name always stays.",
              "AMQP cannot list queues. Retry queues are found if their delay is a round number or "
@@ -81,20 +90,27 @@ std::vector<text_row> parts_of(const status::queue_status& of) {
     return result;
 }
 
-std::string render_parts(const status::queue_status& of, bool has_schedule) {
+std::string render_parts(const status::queue_status& of, const state_queues& state) {
     std::vector<text_row> rows = parts_of(of);
-    if (has_schedule)
+    if (state.has_schedule)
         rows.insert(rows.begin(), text_row{schedule_queue_of(of.queue), "-"});
+    for (const std::string& each : state.of_limits)
+        rows.insert(rows.begin(), text_row{each, "-"});
     rows.push_back({"QUEUE", "TASKS"});
     std::ranges::reverse(rows);
     return join_lines(align_rows(rows, "<>"));
 }
 
+/// True if the queue is missing, or the user may not configure it.
+bool is_out_of_reach(const error& why, const std::string& queue, const carrier& by) {
+    return (is_channel_error(why) && !is_away(why)) ||
+           (why.code() == reply_code::internal_error && refusal_may_overflow(queue, by.broker()));
+}
+
 /// False also if the user may not delete that queue, or if it only has the same name.
 asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status& of) {
     const std::string name = schedule_queue_of(of.queue);
-    if ((of.problem && of.state != status::queue_state::missing) ||
-        name.size() > short_string_size_max)
+    if (name.size() > short_string_size_max)
         co_return false;
     try {
         const side_channel on(by);
@@ -104,18 +120,58 @@ asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status
         const bool is_ours = difference.empty();
         co_return is_ours;
     } catch (const error& why) {
-        const bool has_overflowed =
-            why.code() == reply_code::internal_error && refusal_may_overflow(name, by.broker());
-        if (!has_overflowed && (!is_channel_error(why) || is_away(why)))
+        if (!is_out_of_reach(why, name, by))
             throw;
     }
     co_return false;
 }
 
-std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool has_schedule,
+/// Workers of other queues may be using the limit, through --shared-limit.
+asio::awaitable<void> find_limit(carrier& by, limit_queues limit, state_queues& out) {
+    const side_channel on(by);
+    const std::vector<planned_queue> planned = limit.all();
+    std::vector<std::string> found;
+    for (const planned_queue& each : planned) {
+        try {
+            const queue_counts counts = co_await read_queue_counts(on, each.name());
+            const std::string difference = co_await declare(by, each);
+            if (!difference.empty())
+                continue;
+            if (counts.consumers > 0) {
+                out.limits_in_use.push_back(limit.permits.name());
+                co_return;
+            }
+            found.push_back(each.name());
+        } catch (const error& why) {
+            if (!is_out_of_reach(why, each.name(), by))
+                throw;
+        }
+    }
+    out.of_limits.insert(out.of_limits.end(), found.begin(), found.end());
+}
+
+asio::awaitable<state_queues> find_state_queues(carrier& by, const status::queue_status& of) {
+    state_queues result;
+    if (of.problem && of.state != status::queue_state::missing)
+        co_return result;
+    result.has_schedule = co_await has_schedule_queue(by, of);
+    std::vector<limit_queues> limits;
+    try {
+        limits = {plan_limit_queues(of.queue, false), plan_limit_queues(of.queue, true)};
+    } catch (const queue_name_error&) { // too long to be the name of a limit
+        co_return result;
+    }
+    for (const limit_queues& each : limits)
+        co_await find_limit(by, each, result);
+    co_return result;
+}
+
+std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
+                                           const state_queues& state,
                                            const delete_options& options) {
     const bool has_leftovers = of.state == status::queue_state::missing &&
-                               (of.is_paused == true || has_schedule || !parts_of(of).empty());
+                               (of.is_paused == true || state.has_schedule ||
+                                !state.of_limits.empty() || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
         return of.problem;
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
@@ -127,7 +183,7 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of, bool 
                       "stop them first; taskwire status lists the workers", exit_code::temporary};
     if (!of.notes.empty())
         return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
-    if (has_schedule && !options.takes_schedules)
+    if (state.has_schedule && !options.takes_schedules)
         return advice{fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
                                   "may still be running",
                                   of.queue),
@@ -267,14 +323,18 @@ asio::awaitable<int> delete_failed_queue(session& run, carrier& by, const status
 }
 
 asio::awaitable<int> delete_parts(session& run, carrier& by, const status::queue_status& of,
-                                  bool has_schedule) {
+                                  const state_queues& state) {
     const std::vector<text_row> parts = parts_of(of);
     for (const text_row& each : parts)
         co_await require_deletable(by, each.front());
     run.start_change("the queues may still be deleted; run the command again to delete the rest");
     co_await delete_work_queue(run, by, of);
-    if (has_schedule)
+    if (state.has_schedule)
         co_await delete_one(by, schedule_queue_of(of.queue));
+    for (const std::string& each : state.of_limits)
+        co_await delete_one(by, each);
+    for (const std::string& each : state.limits_in_use)
+        run.log().info(fmt::format("'{}' stays, because other workers use that limit", each));
     failed_counts failed;
     int exit_status = to_int(exit_code::ok);
     if (!of.failed_queues.empty())
@@ -297,26 +357,27 @@ asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
     if (obstacle)
         co_return run.fail(*obstacle);
     std::vector<status::queue_status> found = co_await reader.read(names);
-    const bool has_schedule = co_await has_schedule_queue(by, found.front());
+    state_queues state = co_await find_state_queues(by, found.front());
     const std::uint64_t shown = task_count_of(found.front());
-    if (!options.is_confirmed && !obstacle_to_deleting(found.front(), has_schedule, options)) {
+    if (!options.is_confirmed && !obstacle_to_deleting(found.front(), state, options)) {
         const std::string question =
-            render_parts(found.front(), has_schedule) + "\ndelete these queues with their tasks?";
+            render_parts(found.front(), state) + "\ndelete these queues with their tasks?";
         const bool is_wanted = co_await run.confirm_deletion(question);
         if (!is_wanted)
             co_return to_int(exit_code::failed_tasks);
         reader.refresh(); // a worker or a producer may have started meanwhile
         found = co_await reader.read(names);
+        state = co_await find_state_queues(by, found.front());
     }
     const status::queue_status& of = found.front();
-    obstacle = obstacle_to_deleting(of, has_schedule, options);
+    obstacle = obstacle_to_deleting(of, state, options);
     if (!obstacle && task_count_of(of) > shown)
         obstacle = {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
                                 status::count_of(task_count_of(of), "task"), shown),
                     "stop its producers first", exit_code::temporary};
     if (obstacle)
         co_return run.fail(*obstacle);
-    const int exit_status = co_await delete_parts(run, by, of, has_schedule);
+    const int exit_status = co_await delete_parts(run, by, of, state);
     co_return exit_status;
 }
 

@@ -32,6 +32,20 @@ std::vector<retry_priority> priorities_of(const topology_options& options) {
     return {retry_priority::normal};
 }
 
+std::vector<limit_queues> limits_of(const topology_options& options) {
+    std::vector<limit_queues> result;
+    for (const work_queue_names& each : options.queues) {
+        const std::string& name = options.limit_name.empty() ? each.work : options.limit_name;
+        if (!options.shared_jobs.empty())
+            result.push_back(plan_limit_queues(name, false));
+        if (!options.shared_rate.empty())
+            result.push_back(plan_limit_queues(name, true));
+        if (!options.limit_name.empty())
+            break;
+    }
+    return result;
+}
+
 } // namespace
 
 audit::audit(asio::io_context& io, const topology_options& options, const connect_options& to,
@@ -80,7 +94,7 @@ asio::awaitable<void> audit::inspect() {
     switch (options_.what) {
     case action::print_commands:
         text_ = render_commands(planned, {context_.vhost, context_.user, options_.queues,
-                                          bindings_of(options_.shared)});
+                                          bindings_of(options_.shared), limits_of(options_)});
         break;
     case action::print_definitions:
         text_ = render_definitions(planned, context_.vhost, bindings_of(options_.shared));
@@ -106,6 +120,8 @@ asio::awaitable<std::vector<planned_queue>> audit::plan() {
         for (const retry_priority priority : priorities_of(options_))
             std::ranges::for_each(plan_retry_queues(work, times, priority), add);
     }
+    for (const limit_queues& each : limits_of(options_))
+        std::ranges::for_each(each.all(), add);
     const broker_version version = version_of(server);
     for (const work_queue_names& each : options_.queues) {
         const bool is_included = co_await includes_schedule(each.work, version);

@@ -49,6 +49,11 @@ std::string render_commands(const std::vector<planned_queue>& queues, const tena
             fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
                         quoted_for_pattern(failed)));
     }
+    for (const limit_queues& each : whose.limits) { // they expire, so workers declare them again
+        read.push_back(
+            fmt::format(R"(^{}(\.waiting|\.starts)?$)", quoted_for_pattern(each.permits.name())));
+        configured.push_back(read.back());
+    }
     const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));
     std::string readable = fmt::format("{}", fmt::join(read, "|"));
     std::string writable = R"(^amq\.default$)";

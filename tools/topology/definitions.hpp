@@ -2,6 +2,7 @@
 
 #include <cli/shared_options.hpp>
 #include <task_format/format.hpp>
+#include <task_format/limit_queues.hpp>
 #include <topology/options.hpp>
 
 #include <string>
@@ -15,6 +16,7 @@ struct tenant {
     std::string user;
     std::vector<work_queue_names> queues;
     std::vector<binding> bindings = {}; // of the first
+    std::vector<limit_queues> limits = {};
 };
 
 /// Definitions for `rabbitmqctl import_definitions`, as JSON. Queues that exist stay as they are.

@@ -31,7 +31,13 @@ option_group queue_options(topology_options& out, std::string& failed_queue) {
               "Only RabbitMQ 4.0 to 4.2 needs them."},
              {"--schedule", takes::nothing(out.has_schedule),
               "Include QUEUE.schedule, the state of taskwire schedule",
-              "Without this option, that queue is only listed, and only if it exists."}}};
+              "Without this option, that queue is only listed, and only if it exists."},
+             {"--shared-jobs", takes::text("N", out.shared_jobs),
+              "Include the queues of this shared limit"},
+             {"--shared-rate", takes::text("N/TIME", out.shared_rate),
+              "Include the queues of this shared limit"},
+             {"--shared-limit", takes::text("NAME", out.limit_name),
+              "Name of the shared limits (default: QUEUE)"}}};
 }
 
 option_group action_options(topology_options& out, bool& prunes) {
@@ -85,6 +91,8 @@ std::optional<std::string> parse_topology_options(const std::vector<std::string>
     }
     if (words.size() > 1 && !options.shared.bind.empty())
         throw usage_error("--bind needs a single QUEUE");
+    if (!options.limit_name.empty() && options.shared_jobs.empty() && options.shared_rate.empty())
+        throw usage_error("--shared-limit needs --shared-jobs or --shared-rate");
     if (prunes && options.what != action::compare)
         throw usage_error("give either --print or --prune");
     check(options.shared);

@@ -24,6 +24,9 @@ struct topology_options {
     retry_delays retries;
     bool has_priorities = false; // some tasks have a high one
     bool has_schedule = false;
+    std::string shared_jobs; // only whether these two are given matters
+    std::string shared_rate;
+    std::string limit_name; // "": that of each queue
     action what = action::compare;
     std::vector<std::chrono::milliseconds> former_delays; // prune: besides the usual ones
     bool is_confirmed = false;                            // --yes
