@@ -27,6 +27,11 @@ class MethodProxy:
         """Affects the methods `which` whose arguments contain `name`."""
         self.fault = (which, name.encode(), hangs)
 
+    def reset_connections(self):
+        for each in list(self.connections):
+            with contextlib.suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+
     def accept(self):
         with contextlib.suppress(OSError):
             while True:

@@ -3,11 +3,15 @@
 
 Usage: worker_shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import os
+import shlex
 import signal
+import socket
 import time
 
 import worker_support
 from admin_support import AdminCase
+from method_proxy import MethodProxy
 from run_ledger import RunLedger
 from worker_support import until
 
@@ -30,9 +34,18 @@ class SharedLimits(AdminCase):
     def start_gated(self, gate, *options, queue=None):
         return self.start("--shared-jobs", "1", *options, queue or self.queue, "--shell", gate.shell())
 
-    def permit_count(self):
-        return self.exists(self.permits) and self.channel.queue_declare(
-            self.permits, passive=True).method.consumer_count
+    def permit_count(self, suffix=".shared-jobs"):
+        name = self.queue + suffix
+        return self.exists(name) and self.channel.queue_declare(name, passive=True).method.consumer_count
+
+    def limit_queues(self):
+        return [each for each in SUFFIXES if self.exists(self.queue + each)]
+
+    def use_proxy(self):
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        self.broker = proxy.url
+        return proxy
 
     def test_workers_fill_a_shared_limit_and_never_exceed_it(self):
         gate = self.gate()
@@ -50,9 +63,9 @@ class SharedLimits(AdminCase):
         self.tasks(3)
         holder = self.start_gated(gate)
         gate.await_begun()
-        self.hear(self.start_gated(gate, "--exit-when-idle", "100ms"), "--shared-jobs of")
+        self.hear(self.start_gated(gate, "--exit-when-idle", "100ms"), "--shared-jobs 1 of")
         until(lambda: {(each["waiting_for"], each["not_ready"]) for each in self.status()["workers"]} ==
-              {(None, None), ("--shared-jobs", None)}, "one holder and one waiting worker")
+              {(None, None), ("--shared-jobs 1", None)}, "one holder and one waiting worker")
         self.assertEqual(self.count(), 2)
         self.end(holder)
         gate.await_begun()
@@ -134,23 +147,94 @@ class SharedLimits(AdminCase):
                 self.work("--shared-rate", f"1/{seconds}s", "--once", self.queue, *self.ledger.command())
             self.assertGreater(self.ledger.starts()[-1] - begin, seconds)
 
+    def test_a_redelivery_needs_no_permit(self):
+        gate, proxy = self.gate(), self.use_proxy()
+        self.tasks(1)
+        worker = self.start("--shared-rate", "1/h", "--exit-when-empty", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        worker.send_signal(signal.SIGSTOP)
+        proxy.reset_connections()
+        gate.let_go()
+        self.until_count(1)
+        worker.send_signal(signal.SIGCONT)
+        self.assertIn("1 ok", self.finish(worker, expect=0)[1])
+        self.assertEqual(self.count(), 0)
+
+    def test_a_worker_without_a_second_connection_holds_both_limits(self):
+        self.tasks(2)
+        self.broker = self.add_user('<<"max-connections">> => 1', ".*")
+        gate, proxy = self.gate(), self.use_proxy()
+        worker = self.start_gated(gate, "--shared-rate", "1/h", "--once")
+        gate.await_begun()
+        self.until_count(1, self.queue + ".shared-rate.starts")
+        worker.send_signal(signal.SIGSTOP)
+        proxy.reset_connections()
+        until(lambda: (self.count(), self.permit_count()) == (2, 0), "the broker to notice")
+        worker.send_signal(signal.SIGCONT)
+        self.hear(worker, "--shared-jobs can be checked again")
+        until(lambda: (self.count(), self.permit_count()) == (1, 1), "the task and its permit to be reclaimed")
+
+    def test_a_lone_worker_reports_its_wait_and_a_lost_record(self):
+        starts, address = self.queue + ".shared-rate.starts", os.path.join(self.folder.name, "health")
+        self.tasks(2)
+        worker = self.start("--shared-rate", "1/h", "--health", address, self.queue, "true")
+        self.hear(worker, "--shared-rate 1/h of")
+        until(lambda: "waiting for --shared-rate 1/h" in self.taskwire("status", self.queue)[0], "the state")
+        with socket.socket(socket.AF_UNIX) as client, client.makefile() as answer:
+            client.connect(address)
+            client.sendall(b"GET /metrics HTTP/1.0\r\n\r\n")
+            self.assertIn("\ntaskwire_shared_limit_reached 1\n", answer.read())
+        self.until_count(1, starts)
+        self.channel.queue_purge(starts)  # like a message-ttl policy
+        self.assertIn(starts, self.hear(worker, "message-ttl"))
+        self.until_count(1, starts)
+
+    def test_the_permissions_of_a_shared_limit(self):
+        limits = ("--shared-jobs", "1", "--shared-rate", "1/h", self.queue)
+        self.tasks(3)
+        printed = shlex.split(self.taskwire("topology", "--print", "ctl", *limits)[0].splitlines()[-1])[-3:]
+        url = self.add_user("", "^$")
+        self.assertIn("configure", self.work(*limits, "true", url=url, expect=77)[1])
+        self.work("--shared-jobs", "1", "--once", self.queue, "true")
+        self.work("--shared-jobs", "1", "--once", self.queue, "true", url=url)
+        self.rabbitmqctl("set_permissions", self.queue, ".*", "^$", ".*")
+        self.assertIn("cannot record starts", self.work(*limits, "true", url=url, expect=77)[1])
+        self.assertEqual(self.count(), 1)
+        self.rabbitmqctl("set_permissions", self.queue, *printed)
+        self.work("--once", *limits, "true", url=url)
+        listed = self.taskwire("topology", *limits)[0]
+        for each in SUFFIXES:
+            self.assertRegex(listed, each + " +as planned")
+
+    def test_delete_removes_the_limits_that_nobody_uses(self):
+        self.tasks(1)
+        self.work("--shared-jobs", "1", "--shared-rate", "1/h", "--once", self.queue, "true")
+        until(lambda: self.permit_count() + self.permit_count(".shared-rate") == 0, "the permits to be free")
+        permit = self.channel.basic_consume(self.permits, print)
+        self.assertIn("other workers use that limit", self.taskwire("delete", "-y", self.queue)[1])
+        self.assertEqual(self.limit_queues(), list(SUFFIXES[:2]))
+        self.channel.basic_cancel(permit)
+        self.taskwire("delete", "-y", self.queue)
+        self.assertEqual(self.limit_queues(), [])
+
     def test_a_deleted_queue_ends_a_worker_that_waits(self):
         self.tasks(2)
         self.assertEqual(self.work("--shared-rate", "1/h", "--once", self.queue)[0], b"0\n")
         worker = self.start("--shared-rate", "1/h", self.queue)
-        self.hear(worker, "--shared-rate of")
+        self.hear(worker, "--shared-rate 1/h of")
         self.channel.queue_delete(self.queue)
         self.assertEqual(self.finish(worker, expect=78)[0], b"")
 
     def test_a_worker_without_the_options_declares_nothing(self):
         self.tasks(1)
         self.work("--once", self.queue, "true")
-        self.assertEqual([each for each in SUFFIXES if self.exists(self.queue + each)], [])
+        self.assertEqual(self.limit_queues(), [])
 
     def test_refusals_name_the_remedy(self):
         for line, remedy in {"--shared-limit api q true": "needs --shared-jobs or --shared-rate",
                              "--shared-jobs 1 q": "needs a COMMAND",
                              "--shared-rate 1001/s q": "a --rate instead",
+                             "--shared-rate 5 --burst 2 q": "not to --shared-rate",
                              "--shared-rate 1/2d q": "less than 1/d",
                              "--shared-rate 5 --batch 2 q true": "use --shared-jobs or --rate",
                              "--shared-jobs 1 --stay-open --prefetch 9 q true": "remove --prefetch",
