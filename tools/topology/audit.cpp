@@ -141,7 +141,8 @@ asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_version
         if (!ready)
             co_return false;
         const std::string difference = co_await declare_schedule_queue(client_, queue, version);
-        co_return difference.empty();
+        const bool is_ours = difference.empty();
+        co_return is_ours;
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused)
             throw;
