@@ -236,7 +236,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a work queue ends with its client") {
     CHECK(thrown_by([&] { return call.get(); }).code() == errc::connection_closed);
     CHECK(thrown_by([&] { return tasks.submit(""); }).code() == errc::connection_closed);
     CHECK(thrown_by([&] { return open(); }).code() == errc::connection_closed);
-    remove(reply_queue(task));
+    CHECK_FALSE(reply(task, ""));
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {

@@ -370,6 +370,7 @@ void client_core::retry_now() {
 void client_core::close(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, std::move(done));
+    closing_waiters_.complete_all({});
     drive(recovery_event::stop{});
 }
 
@@ -388,6 +389,7 @@ void client_core::wait_written(close_callback done) {
 void client_core::cancel(operation_id operation) {
     if (opened_.cancel(operation))
         return close(0, {});
+    closing_waiters_.cancel(operation);
     if (close_waiters_.cancel(operation))
         return;
     const auto cancel_opening = [&](auto& members) {

@@ -67,6 +67,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void release(const std::shared_ptr<void>& /*held*/) { close(0, {}); }
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
+    /// Calls back when `close` starts, in time to send a last request.
+    void wait_closing(operation_id operation, close_callback done) {
+        closing_waiters_.add(operation, std::move(done));
+    }
     /// Calls back when the socket has taken all queued output, or there is no connection.
     void wait_written(close_callback done);
 
@@ -183,6 +187,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     state state_ = state::opening;
     std::shared_ptr<const close_reason> reason_; ///< once ended
     final_reason why_ended_;
+    waiters<> closing_waiters_;
     waiters<> close_waiters_;
 };
 

@@ -77,6 +77,14 @@ void work_queue_core::open(operation_id operation, result_callback done) {
         self->end(has_failed ? failure{ended.reason->code, ended.reason}
                              : failure{errc::connection_closed});
     });
+    client_->wait_closing(client_watch_, [weak = weak_from_this()](const failure& cancelled) {
+        const auto self = weak.lock();
+        if (cancelled || !self || !self->has_reply_queue_ || !self->publisher_)
+            return;
+        self->publisher_->request(
+            proto::encode_method(spec::queue::delete_{.queue = self->topology_.reply_queue()}), 0,
+            [](const failure&, const proto::event::reply*) {});
+    });
     start({}, operation, std::move(done));
 }
 
@@ -374,7 +382,7 @@ void work_queue_core::shut_down() {
     is_in_step_ = true;
     if (replies_)
         return std::exchange(replies_, nullptr)->close(0, then);
-    if (std::exchange(has_reply_queue_, false))
+    if (has_reply_queue_ && !std::exchange(is_deleting_, true))
         return send_request(
             proto::encode_method(spec::queue::delete_{.queue = topology_.reply_queue()}), then);
     finish_closing();

@@ -103,6 +103,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     std::shared_ptr<publisher_core> publisher_;
     std::shared_ptr<consumer_core> replies_; ///< since the first call
     bool has_reply_queue_ = false;
+    bool is_deleting_ = false;
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
