@@ -115,11 +115,9 @@ add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
-    SUITES company cron delay policies result_faults rights scheduling side_jobs status steering
-        topology)
-add_worker_tests(extra EVERY_VERSION SUITES lost_results)
+    SUITES company cron delay lost_results policies result_faults rights scheduling shared_limits
+        side_jobs status steering topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs)
-add_worker_tests(extra EVERY_VERSION SUITES shared_limits)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)

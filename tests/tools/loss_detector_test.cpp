@@ -48,6 +48,11 @@ TEST_CASE_FIXTURE(silent_queue, "a task that may be somewhere is never lost") {
     SUBCASE("with a foreign consumer") {
         seen.queue.consumers = 1;
     }
+    SUBCASE("leased by a worker without the roll call") {
+        seen.queue.consumers = 1;
+        CHECK_FALSE(is_lost_after(minutes{24}));
+        seen.queue.consumers = 0;
+    }
     SUBCASE("with a silent worker") {
         seen.queue.silent_workers = 1;
     }

@@ -49,6 +49,11 @@ loss_detector::verdict loss_detector::add(sample seen, time_point now) {
         std::string why = status::why_uncertain(queue);
         return {why.empty() ? kind::pending : kind::unknown, std::move(why)};
     }
+    if (has_seen_other_consumer_ && now >= started_at_ + usual_lease_start) {
+        completion_.reset();
+        return {kind::unknown,
+                "a worker that does not answer the roll call may have leased a task"};
+    }
     if (hidden_until_ > now) {
         completion_.reset();
         return {};
@@ -88,6 +93,7 @@ void loss_detector::track_holders(const status::queue_status& queue) {
         gone += held.contains(id) ? 0 : count;
     has_lost_holder_ = has_lost_holder_ || gone > reply_count_;
     has_seen_worker_ = has_seen_worker_ || !queue.workers.empty();
+    has_seen_other_consumer_ = has_seen_other_consumer_ || held.contains("");
     reply_count_ = 0;
     held_ = std::move(held);
 }

@@ -60,6 +60,7 @@ class loss_detector {
     std::uint64_t reply_count_ = 0;             // since the last sample
     bool has_lost_holder_ = false;
     bool has_seen_worker_ = false;
+    bool has_seen_other_consumer_ = false;
 };
 
 } // namespace taskwire::tools::producer

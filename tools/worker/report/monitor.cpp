@@ -288,8 +288,8 @@ worker_report monitor::report_on(std::size_t queue) const {
     for (const auto& [number, each] : driver_.tasks().held_tasks()) {
         if (each.queue() != queue)
             continue;
-        ++(each.slot() ? result.running : result.prefetched);
-        if (const auto age = each.ran_for(now); age && each.slot())
+        ++(each.is_in_progress() ? result.running : result.prefetched);
+        if (const auto age = each.ran_for(now); age && each.is_in_progress())
             result.oldest_tasks.push_back({each.facts.id, *age});
     }
     std::ranges::sort(result.oldest_tasks, std::greater{}, &worker_report::running_task::age);
