@@ -36,9 +36,9 @@ std::vector<limit_queues> limits_of(const topology_options& options) {
     std::vector<limit_queues> result;
     for (const work_queue_names& each : options.queues) {
         const std::string& name = options.limit_name.empty() ? each.work : options.limit_name;
-        if (!options.shared_jobs.empty())
+        if (options.shared_jobs)
             result.push_back(plan_limit_queues(name, false));
-        if (!options.shared_rate.empty())
+        if (options.shared_rate)
             result.push_back(plan_limit_queues(name, true));
         if (!options.limit_name.empty())
             break;

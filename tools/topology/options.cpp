@@ -32,9 +32,9 @@ option_group queue_options(topology_options& out, std::string& failed_queue) {
              {"--schedule", takes::nothing(out.has_schedule),
               "Include QUEUE.schedule, the state of taskwire schedule",
               "Without this option, that queue is only listed, and only if it exists."},
-             {"--shared-jobs", takes::text("N", out.shared_jobs),
+             {"--shared-jobs", takes::number(out.shared_jobs, {1, 1'000}),
               "Include the queues of this shared limit"},
-             {"--shared-rate", takes::text("N/TIME", out.shared_rate),
+             {"--shared-rate", takes::parsed("N/TIME", out.shared_rate, read_rate),
               "Include the queues of this shared limit"},
              {"--shared-limit", takes::text("NAME", out.limit_name),
               "Name of the shared limits (default: QUEUE)"}}};
@@ -91,7 +91,7 @@ std::optional<std::string> parse_topology_options(const std::vector<std::string>
     }
     if (words.size() > 1 && !options.shared.bind.empty())
         throw usage_error("--bind needs a single QUEUE");
-    if (!options.limit_name.empty() && options.shared_jobs.empty() && options.shared_rate.empty())
+    if (!options.limit_name.empty() && !options.shared_jobs && !options.shared_rate)
         throw usage_error("--shared-limit needs --shared-jobs or --shared-rate");
     if (prunes && options.what != action::compare)
         throw usage_error("give either --print or --prune");

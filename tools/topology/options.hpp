@@ -2,6 +2,7 @@
 
 #include <broker/retry_delays.hpp>
 #include <cli/shared_options.hpp>
+#include <units/rate.hpp>
 
 #include <chrono>
 #include <optional>
@@ -24,8 +25,8 @@ struct topology_options {
     retry_delays retries;
     bool has_priorities = false; // some tasks have a high one
     bool has_schedule = false;
-    std::string shared_jobs; // only whether these two are given matters
-    std::string shared_rate;
+    std::optional<std::uint16_t> shared_jobs; // only whether these two are given matters
+    std::optional<typed_rate> shared_rate;
     std::string limit_name; // "": that of each queue
     action what = action::compare;
     std::vector<std::chrono::milliseconds> former_delays; // prune: besides the usual ones

@@ -4,6 +4,7 @@
 #include <cli/takes.hpp>
 #include <encoding/text.hpp>
 #include <task_format/limit_queues.hpp>
+#include <units/rate.hpp>
 
 #include <fmt/format.h>
 
@@ -19,29 +20,6 @@ constexpr std::string_view decimal_digits = "0123456789";
 
 /// Beyond this, a permit's period would be too short for a timer.
 constexpr std::chrono::milliseconds shared_interval_min{1};
-
-struct typed_rate {
-    std::uint64_t count = 1;
-    std::chrono::milliseconds span{0};
-
-    /// Rounds up: never faster than was asked for.
-    std::chrono::nanoseconds interval() const {
-        const std::chrono::nanoseconds least{1};
-        return (span - least) / static_cast<std::int64_t>(count) + least;
-    }
-};
-
-/// `10/s`, `100/5m`, or so many a second.
-std::string read_rate(const std::string& text, typed_rate& out) {
-    const std::size_t slash = text.find('/');
-    std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
-    if (!time.empty() && time.find_first_of(decimal_digits) != 0)
-        time.insert(time.begin(), '1');
-    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
-        !parse_positive_duration(time, out.span).empty())
-        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
-    return out.interval() > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
-}
 
 std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interval) {
     typed_rate rate;

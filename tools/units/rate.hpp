@@ -1,0 +1,37 @@
+#pragma once
+
+#include <units/duration.hpp>
+#include <units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace taskwire::tools {
+
+struct typed_rate {
+    std::uint64_t count = 1;
+    std::chrono::milliseconds span{0};
+
+    /// Rounds up: never faster than was asked for.
+    std::chrono::nanoseconds interval() const {
+        const std::chrono::nanoseconds least{1};
+        return (span - least) / static_cast<std::int64_t>(count) + least;
+    }
+};
+
+/// `10/s`, `100/5m`, or so many a second. Returns what is wrong with it, or "".
+inline std::string read_rate(const std::string& text, typed_rate& out) {
+    const std::size_t slash = text.find('/');
+    std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
+    if (!time.empty() && time.find_first_of("0123456789") != 0)
+        time.insert(time.begin(), '1');
+    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
+        !parse_positive_duration(time, out.span).empty())
+        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
+    return out.interval() > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+}
+
+} // namespace taskwire::tools
