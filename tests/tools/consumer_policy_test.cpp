@@ -7,8 +7,10 @@ namespace {
 /// Lets a worker with two queues find them empty until it has subscribed.
 void become_idle(fixture& at) {
     REQUIRE(
-        at.answer_polls({0, 0}).after(1'999ms).answer_polls({0, 0}).has_no<action::subscribe>());
-    REQUIRE(at.after(1ms).all<action::subscribe>().size() == 2);
+        at.answer_polls({0, 0}).after(1'900ms).answer_polls({0, 0}).has_no<action::subscribe>());
+    at.tasks.on_deadline(at.now += 100ms);
+    REQUIRE(at.after(0ms).all<action::subscribe>().size() == 2);
+    at.answer_polls({0, 0});
 }
 
 std::vector<std::size_t> prefetches_of(const scheduler_options& options) {
@@ -41,6 +43,7 @@ TEST_SUITE("consumers of several queues") {
 
     TEST_CASE("replace the polls of an idle worker, and outlast a short task") {
         fixture at({.weights = {1, 1}});
+        at.end(at.answer_polls({1, 0}).answer_fetch("short", 0)).after(poller::idle_pause_min);
         become_idle(at);
         CHECK(at.after(1h).actions.empty());
         const auto task = at.deliver("a", 1);
@@ -51,23 +54,30 @@ TEST_SUITE("consumers of several queues") {
         CHECK(at.after(1h).actions.empty());
     }
 
-    TEST_CASE("are cancelled when the slots stay busy") {
+    TEST_CASE("are cancelled at once when the last slot gets a task that may run long") {
         fixture at({.weights = {1, 1}});
         become_idle(at);
         at.deliver("a", 1);
-        const auto cancel = at.answer_polls({0, 0}).after(100ms).after(0ms).one<action::cancel>();
+        const auto cancel = at.answer_polls({0, 0}).one<action::cancel>();
         CHECK(cancel.consumer == 0);
         CHECK(cancel.awaits_quiet);
     }
 
-    TEST_CASE("hand back a task without a slot, once it has no place to lose") {
-        fixture at({.weights = {1, 1}, .is_strict = true});
+    TEST_CASE("hold a task without a slot only while that keeps its place") {
+        fixture at({.weights = {1, 1}, .is_strict = true}, {{}, {.is_quorum = true}});
         become_idle(at);
         at.deliver("running", 0);
         at.answer_polls({0, 0});
         const auto task = at.deliver("waiting", 1);
-        CHECK(at.after(2s).answer_polls({0, 1}).has_no<action::publish>());
-        CHECK(at.after(2s).answer_polls({0, 0}).one<action::publish>().task == task);
+        at.answer_polls({0, 5}).unsubscribe(1);
+        CHECK(at.after(250ms).answer_polls({0, 5}).actions.empty());
+        CHECK(at.after(250ms).answer_polls({0, 5}).actions.empty());
+        SUBCASE("other workers take the tasks behind it") {
+            CHECK(at.after(250ms).answer_polls({0, 4}).one<action::settle>().requeues);
+        }
+        SUBCASE("its queue is empty") {
+            CHECK(at.after(250ms).answer_polls({0, 0}).one<action::publish>().task == task);
+        }
     }
 
     TEST_CASE("fetch a task that may run long, if they can extend its timeout") {

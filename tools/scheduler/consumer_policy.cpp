@@ -15,12 +15,14 @@ void consumer_policy::on_count(std::size_t queue, std::uint64_t ready, time_poin
 void consumer_policy::on_delivery(const origin& from) {
     queue_state& of = queues_[from.queue];
     of.ready = saturating_sub(of.ready, 1);
+    if (of.run_count > 0)
+        expects_short_run_ = of.was_last_run_short;
 }
 
 void consumer_policy::on_run_ended(std::size_t queue, std::chrono::nanoseconds run_time) {
     queue_state& of = queues_[queue];
     ++of.run_count;
-    of.was_last_run_short = run_time < short_run;
+    expects_short_run_ = of.was_last_run_short = run_time < short_run;
     of.has_long_runs = of.has_long_runs || run_time >= long_run;
 }
 
@@ -32,7 +34,7 @@ void consumer_policy::on_room(bool has_spare_slot, time_point now) {
     const time_point due_at =
         has_spare_slot
             ? std::min(room_changed_at_ + options_.polling.subscribe_after, may_subscribe_at_)
-            : room_changed_at_ + short_run;
+            : room_changed_at_ + (expects_short_run_ ? short_run : std::chrono::milliseconds{0});
     if (!actions_.is_due(due_at, now))
         return;
     wants_idle_consumers_ = has_spare_slot;

@@ -23,7 +23,7 @@ namespace taskwire::tools::scheduling {
 /// *Lifetimes*: what it gets by reference is borrowed. *Thread safety*: none.
 class consumer_policy {
   public:
-    /// Idle consumers outlast a run that is shorter than this, and a batch counts as short.
+    /// Idle consumers stay for this long without a spare slot, if the last run was shorter.
     static constexpr std::chrono::milliseconds short_run{100};
     /// Each cancel can cross a delivery. So a worker whose slots keep filling up subscribes only
     /// this often.
@@ -61,6 +61,7 @@ class consumer_policy {
     const scheduler_options& options_;
     action_queue& actions_;
     std::vector<queue_state> queues_;
+    bool expects_short_run_ = false;
     bool has_spare_slot_ = false;
     time_point room_changed_at_ = {};
     bool wants_idle_consumers_ = false;

@@ -216,15 +216,23 @@ void scheduler::hand_back_surplus() {
 }
 
 /// Idle consumers can bring more tasks at once than there are slots. Such a task keeps its place by
-/// waiting here. Once its queue is empty it has no place to lose, and other workers may be idle.
-void scheduler::hand_back_unasked(std::size_t queue) {
-    constexpr std::chrono::seconds wait_max{1};
-    if (!queues_[queue].access.subscribes_when_idle || !needs_turn(queue) ||
-        slots_.free_count() > 0 || consumers_.is_cancelling() || outbox_.is_forbidden())
+/// waiting here, until other workers take the tasks behind it. It is then requeued, if it can
+/// afford the delivery count. Once its queue is empty it has no place to lose, so a copy will do.
+void scheduler::hand_back_unasked(std::size_t queue, std::uint64_t ready) {
+    const queue_state& of = queues_[queue];
+    if (!of.access.subscribes_when_idle || !needs_turn(queue) || slots_.free_count() > 0)
         return;
-    task& first = tasks_.at(queues_[queue].waiting.front());
-    if (!first.is_counted && now_ >= std::get<state::waiting>(first.state).since + wait_max)
+    task& first = tasks_.at(of.waiting.front());
+    auto& wait = std::get<state::waiting>(first.state);
+    wait.ready_max = std::max(wait.ready_max, ready);
+    if (first.is_counted || consumers_.is_cancelling() ||
+        now_ < wait.since + consumer_policy::short_run)
+        return;
+    if (ready == 0 && !outbox_.is_forbidden())
         hand_back(first, {}, false);
+    else if (ready < wait.ready_max && of.is_quorum && !first.may_have_crashed() &&
+             !options_.retries.is_worn_out(2))
+        on_returned(first, false);
 }
 
 } // namespace taskwire::tools::scheduling

@@ -86,6 +86,8 @@ void poller::on_delivery(const origin& from, time_point now) {
         of.delivery_due_at = {};
         if (of.access.is_polled)
             counts_expire_at_ = idle_poll_at_ = now;
+        if (of.access.subscribes_when_idle) // a backlog ends the consumer, with or without room
+            polled_at_ = {};
         return;
     }
     idle_poll_at_ = now + idle_pause_min;
@@ -137,6 +139,7 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
 
 void poller::plan(const capacity& room, time_point now) {
     account(room, now);
+    bool needs_counts = room.awaits_backlog; // even without room
     std::uint64_t reserved = 0;
     std::uint64_t task_limit = room.task_limit;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
@@ -149,6 +152,7 @@ void poller::plan(const capacity& room, time_point now) {
             set_ready(of, 0, now);
         if (consumers_.is_listening(queue) || own.needs_turn)
             postpone_probe(of, now);
+        needs_counts |= own.needs_turn && of.access.subscribes_when_idle;
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
         const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
         const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
@@ -165,7 +169,7 @@ void poller::plan(const capacity& room, time_point now) {
         task_limit > 0 && reserved <= room.run_limit && std::ranges::any_of(sources_, has_gap);
     if (free_count == 0 && !may_fill) {
         policy_.on_room(false, now);
-        const auto pause = room.awaits_backlog ? intervals_.idle : intervals_.busy;
+        const auto pause = needs_counts ? intervals_.idle : intervals_.busy;
         if (polls_without_room_ && actions_.is_due(polled_at_ + pause, now)) {
             poll_all(now);
             actions_.wake_at(now + pause);

@@ -167,10 +167,10 @@ void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& 
                           time_point now) {
     now_ = now;
     const time_point asked_at = poller_.on_polled(queue, counts, now);
-    if (counts)
+    if (counts) {
         history_.on_answer(queue, asked_at);
-    if (counts && counts->ready == 0)
-        hand_back_unasked(queue);
+        hand_back_unasked(queue, counts->ready);
+    }
     update();
 }
 

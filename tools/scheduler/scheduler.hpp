@@ -216,7 +216,7 @@ class scheduler {
     task* find_suspect();
     bool is_surplus(const task& which) const;
     void hand_back_surplus();
-    void hand_back_unasked(std::size_t queue);
+    void hand_back_unasked(std::size_t queue, std::uint64_t ready);
 
     // results.cpp: from the end of a run to an outcome
     void on_run_ended(std::size_t slot, const run_result& result);

@@ -36,6 +36,7 @@ struct postponing {
 /// For a slot, or for its batch to fill.
 struct waiting {
     time_point since = {};
+    std::uint64_t ready_max = 0; // of its queue since then; see scheduler::hand_back_unasked
 };
 struct running {
     std::size_t slot = 0;

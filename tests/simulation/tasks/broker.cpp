@@ -246,7 +246,6 @@ bool broker::may_receive(session which) const {
 void broker::deliver_first(session which, const consumer& to) {
     const auto number = hand_out(which, tasks, first_of(to.queue));
     to.on_delivery({number, unacked_.at(number).what});
-    unacked_.at(number).what.has_timed_out = false;
     if (!to.may_time_out)
         return;
     time_.after(how_.ack_timeout, [this, which, number, tell = to.on_overdue] {

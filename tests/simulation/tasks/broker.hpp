@@ -38,7 +38,7 @@ struct message {
     // the broker's own
     std::uint64_t copy = 0; ///< tells the messages of one task apart
     bool is_redelivered = false;
-    bool has_timed_out = false;       ///< its last delivery
+    bool has_timed_out = false;       ///< one of its deliveries
     std::uint64_t delivery_count = 0; ///< that were lost
     std::uint64_t acquired_count = 0; ///< the same with those that were returned
     time_point expires_at = never;

@@ -28,7 +28,7 @@ constexpr auto lead_max = 200ms;
 /// The other queues do not wait for one that answers more slowly.
 constexpr auto slow_answer = 200ms;
 /// How long a task of an idle consumer waits for a slot before it may go back to its empty queue.
-constexpr auto unasked_wait_min = 1s;
+constexpr auto unasked_wait_min = 100ms;
 /// The round trips between a change in the broker and the start of a task.
 constexpr int round_trips_max = 6;
 
@@ -316,6 +316,12 @@ void scheduling_rules::on_quiet() {
 std::size_t scheduling_rules::consumer_count() const {
     return static_cast<std::size_t>(
         std::ranges::count_if(consumers_ | std::views::values, &consumer_state::is_subscribed));
+}
+
+bool scheduling_rules::may_requeue(number which) const {
+    const held_task& task = hand_.at(which);
+    return task.from.consumer && has_idle_consumer(task.from.queue) && task.is_waiting() &&
+           !task.is_redelivered && host_.traits(task.from.queue).is_quorum;
 }
 
 // --- rules

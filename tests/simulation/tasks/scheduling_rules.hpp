@@ -56,6 +56,8 @@ class scheduling_rules {
     /// The scheduler has no more actions.
     void on_quiet();
     std::size_t consumer_count() const;
+    /// True if the task may pay one delivery count to keep its place.
+    bool may_requeue(number which) const;
 
   private:
     struct held_task {

@@ -225,7 +225,7 @@ void worker::execute(const action::settle& what) {
     const bool is_valid = std::ranges::count(over.channels(), task.by.session) > 0;
     const auto which = what.delivery;
     const bool is_blocked = &over == &output_ && host_.has_alarm(); // perhaps beyond the exit
-    if (is_blocked || (what.requeues && !options_.may_publish))
+    if (is_blocked || (what.requeues && (!options_.may_publish || rules_.may_requeue(which))))
         book_.on_fault(task.what.task);
     if (is_valid)
         over.send([&host = host_, by = task.by.session, tag = task.tag, what] {
