@@ -77,7 +77,8 @@ TEST_CASE_FIXTURE(silent_queue, "a task that may be hidden gets the time to come
         now += minutes{24};
         check_patience(minutes{11});
     }
-    SUBCASE("fetched from a classic queue") {
+    SUBCASE("fetched from a classic queue, beside a worker that answers") {
+        seen.queue.workers = {{.id = "w"}};
         seen.may_be_classic = true;
         check_patience(minutes{31});
     }

@@ -24,7 +24,8 @@ std::string likely_cause(const status::queue_status& queue, bool has_finished_ta
             result += fmt::format("'{}' holds {}, and the broker moves tasks there that have "
                                   "expired or exceeded a delivery or length limit; otherwise ",
                                   name, status::count_of(count, "task"));
-    const char* const removed = "the tasks were purged or moved, or have expired";
+    const char* const removed = result.empty() ? "the tasks were purged or moved, or have expired"
+                                               : "the tasks were purged or moved";
     const char* const unanswered = "the workers may lack --reply, or a policy dropped the replies";
     return result + fmt::format("{}; or {}", has_finished_tasks ? unanswered : removed,
                                 has_finished_tasks ? removed : unanswered);
@@ -65,8 +66,9 @@ loss_detector::verdict loss_detector::add(sample seen, time_point now) {
         return {kind::lost, likely_cause(queue, has_finished_tasks)};
     hidden_until_ = now + place->time_max;
     completion_.reset();
-    return {kind::unknown, fmt::format("no task is visible, but {}, for up to {}",
-                                       place->description, spell_duration(place->time_max))};
+    return {kind::unknown,
+            fmt::format("no task is visible, so the workers may lack --reply; but {}, for up to {}",
+                        place->description, spell_duration(place->time_max))};
 }
 
 void loss_detector::on_reply() {
@@ -92,7 +94,6 @@ void loss_detector::track_holders(const status::queue_status& queue) {
     for (const auto& [id, count] : held_)
         gone += held.contains(id) ? 0 : count;
     has_lost_holder_ = has_lost_holder_ || gone > reply_count_;
-    has_seen_worker_ = has_seen_worker_ || !queue.workers.empty();
     has_seen_other_consumer_ = has_seen_other_consumer_ || held.contains("");
     reply_count_ = 0;
     held_ = std::move(held);
@@ -103,7 +104,7 @@ void loss_detector::track_holders(const status::queue_status& queue) {
 std::optional<loss_detector::hiding_place> loss_detector::find_hiding_place(const sample& seen,
                                                                             time_point now) const {
     using std::chrono::minutes;
-    if (seen.may_be_classic && !has_seen_worker_ && seen.queue.failed < seen.awaited)
+    if (seen.may_be_classic && seen.queue.failed < seen.awaited)
         return {{minutes{31}, "a classic queue hides a task that a client has fetched"}};
     if (has_lost_holder_ || now >= started_at_ + usual_lease_start)
         return {{minutes{11}, "the lease of a worker that has left can hide one"}};

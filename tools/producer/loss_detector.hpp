@@ -59,7 +59,6 @@ class loss_detector {
     std::map<std::string, std::uint64_t> held_; // by worker; "" stands for other consumers
     std::uint64_t reply_count_ = 0;             // since the last sample
     bool has_lost_holder_ = false;
-    bool has_seen_worker_ = false;
     bool has_seen_other_consumer_ = false;
 };
 

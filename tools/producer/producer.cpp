@@ -105,7 +105,7 @@ asio::awaitable<void> producer::work() {
             report_.fail(advise(fault, context_));
     }
     if (results_ && !report_.has_failed() && !input_.is_stopped()) {
-        const std::optional<advice> obstacle = co_await results_->replies().open();
+        const std::optional<advice> obstacle = co_await results_->replies().open(client_);
         if (obstacle)
             report_.fail(*obstacle);
     }
@@ -117,7 +117,7 @@ asio::awaitable<void> producer::work() {
     report_.on_published();
     if (!report_.has_failed() && !input_.is_stopped() && watch_.is_connected())
         co_await target_.check_for_moved_tasks(client_, ledger_.counts().confirmed);
-    if (client_) {
+    if (client_ && !shares_connection()) {
         const auto ignored = [](std::error_code) {};
         client_.close(ignored);
     }
@@ -142,7 +142,10 @@ client_options producer::make_client_options() {
     result.on_event = [this](const any_client_event& event) {
         if (std::holds_alternative<client_event::lost>(event))
             blocked_ = false; // the broker tells the next connection again
-        watch_.on_event(event);
+        if (shares_connection())
+            results_->replies().on_event(event);
+        if (!shares_connection() || link_ != link_state::released)
+            watch_.on_event(event);
         changed_.now();
     };
     return result;

@@ -40,18 +40,32 @@ reply_consumer::reply_consumer(const strand& executor, const producer_options& o
     how_.connect.protocol.close_timeout = carrier::close_time_max;
     how_.recovery.reconnect_for = options.shared.reconnect.value_or(wait_reconnect_default).at_most;
     how_.recovery.start_for = std::chrono::milliseconds::zero();
-    how_.on_event = [this](const any_client_event& event) {
-        watch_.on_event(event);
-        // The client would wait for an unavailable queue silently, and regardless of --reconnect.
-        if (consumer_ && std::holds_alternative<client_event::lost>(event))
-            consumer_.close(asio::detached); // consume() subscribes again
-    };
+    how_.on_event = [this](const any_client_event& event) { on_event(event); };
     watch_.set_quiet(true);
 }
 
-asio::awaitable<std::optional<advice>> reply_consumer::open() {
+void reply_consumer::on_event(const any_client_event& event) {
+    watch_.on_event(event);
+    // The client would wait for an unavailable queue silently, and regardless of --reconnect.
+    if (consumer_ && std::holds_alternative<client_event::lost>(event))
+        consumer_.close(asio::detached); // consume() subscribes again
+}
+
+asio::awaitable<void> reply_consumer::connect(client publishing) {
     try {
         client_ = co_await client::open(strand_, how_);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_allowed)
+            throw;
+        log_.detail("the broker refuses a second connection, so replies come on the first");
+        client_ = std::move(publishing);
+        shares_connection_ = true;
+    }
+}
+
+asio::awaitable<std::optional<advice>> reply_consumer::open(client publishing) {
+    try {
+        co_await connect(std::move(publishing));
         watch_.on_opened();
         client_.wait_closed([this](const close_reason&) { watch_.on_ended(); });
         co_await declare(client_, queue_);

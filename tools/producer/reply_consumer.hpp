@@ -13,7 +13,8 @@
 namespace taskwire::tools::producer {
 
 /// The reply queue of --wait, and its consumer. It has a connection of its own, because a broker
-/// with an alarm reads no acknowledgements from one that publishes.
+/// with an alarm reads no acknowledgements from one that publishes. At a limit on connections it
+/// shares that of the publisher, and closes it in the end.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class reply_consumer {
@@ -33,7 +34,10 @@ class reply_consumer {
     bool is_connected() const { return watch_.is_connected() && !watch_.is_in_outage(); }
 
     /// Returns what stands in the way, if anything does.
-    asio::awaitable<std::optional<advice>> open();
+    asio::awaitable<std::optional<advice>> open(client publishing);
+    bool shares_connection() const { return shares_connection_; }
+    /// The publisher must pass these on if it shares its connection.
+    void on_event(const any_client_event& event);
     /// Until now the publisher's connection has reported them.
     void report_outages() { watch_.set_quiet(false); }
     /// For questions to the broker, once it is open.
@@ -45,6 +49,7 @@ class reply_consumer {
     asio::awaitable<void> close();
 
   private:
+    asio::awaitable<void> connect(client publishing);
     asio::awaitable<void> subscribe_again();
     asio::awaitable<void> take_replies();
     void acknowledge(delivery_id reply);
@@ -62,6 +67,7 @@ class reply_consumer {
     client client_;
     consumer consumer_;
     std::optional<delivery_id> unacknowledged_; // the latest reply
+    bool shares_connection_ = false;
     bool is_closing_ = false;
 };
 

@@ -1,6 +1,7 @@
 #include <producer/silence_watch.hpp>
 
 #include <broker/queues.hpp>
+#include <task_format/roll_call.hpp>
 
 #include <fmt/format.h>
 
@@ -148,10 +149,7 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
         verdict result;
         if (counts->consumers == 0 &&
             counts->ready + ledger_.outstanding() >= ledger_.awaited_count())
-            log_.warning_once(
-                fmt::format("no worker is taking tasks from '{}'; start one with taskwire "
-                            "worker --reply, or resume the queue if it is paused",
-                            options_.queue));
+            co_await report_untaken_tasks();
         else if (counts->ready > ledger_.awaited_count() &&
                  clock::now() >= silent_since_ + unexplained_silence_max)
             result = {verdict::kind::unknown, "the queue has a backlog from other producers"};
@@ -160,7 +158,7 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     loss_detector::sample seen;
     const bool is_last = detector_.next_rigor() == status::rigor::exhaustive;
     seen.queue = co_await read_status();
-    if (is_last && !seen.queue.problem && seen.queue.workers.empty())
+    if (is_last && !seen.queue.problem)
         seen.may_be_classic = co_await may_be_classic();
     if (is_last) {
         const bool is_drained = co_await replies_.is_drained();
@@ -169,6 +167,28 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     }
     seen.awaited = ledger_.awaited_count();
     co_return detector_.add(std::move(seen), clock::now());
+}
+
+/// A worker that polls or waits for a limit is a consumer only of the roll-call queue.
+asio::awaitable<void> silence_watch::report_untaken_tasks() {
+    if (std::exchange(has_reported_untaken_, true))
+        co_return;
+    std::optional<queue_counts> workers;
+    try {
+        const std::string name = roll_call_queue_of(options_.queue);
+        if (!refusal_may_overflow(name, to_))
+            workers = co_await read_counts(replies_.connection(), name);
+    } catch (const error& fault) {
+        log_.detail(fmt::format("cannot count the workers: {}", fault.what()));
+    }
+    if (workers && workers->consumers > 0)
+        log_.info(
+            fmt::format("the workers of '{}' are busy, paused or at a limit; see taskwire status",
+                        options_.queue));
+    else
+        log_.warning(fmt::format("no worker is taking tasks from '{}'; start one with taskwire "
+                                 "worker --reply, or resume the queue if it is paused",
+                                 options_.queue));
 }
 
 asio::awaitable<status::queue_status> silence_watch::read_status() {

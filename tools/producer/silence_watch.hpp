@@ -40,6 +40,7 @@ class silence_watch {
     bool is_due() const;
     asio::awaitable<void> check();
     asio::awaitable<verdict> sample();
+    asio::awaitable<void> report_untaken_tasks();
     asio::awaitable<status::queue_status> read_status();
     asio::awaitable<bool> may_be_classic();
     bool drop_foreign_tasks(status::queue_status& queue) const;
@@ -56,6 +57,7 @@ class silence_watch {
     clock::time_point silent_since_; // the last reply, or when there was none to wait for
     clock::time_point next_check_;
     std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
+    bool has_reported_untaken_ = false;
     bool borrows_ = false;
     bool is_stopped_ = false;
 };

@@ -279,14 +279,15 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_
     std::vector<std::chrono::milliseconds> times = options_.retries.times;
     std::ranges::copy(known.retry_times, std::back_inserter(times));
     // Guessing is slow, and finds only the queues of workers that have not answered.
-    const bool guesses_more = how == rigor::exhaustive && !options_.last_guesses.empty();
-    if (guesses_more)
-        std::ranges::copy(options_.last_guesses, std::back_inserter(times));
+    const bool is_last = how == rigor::exhaustive;
     const bool guesses =
-        options_.follows_workers &&
-        (!known.has_guessed || guesses_more || (how == rigor::exhaustive && of.workers.empty()));
-    if (guesses)
+        options_.last_guesses.empty()
+            ? options_.follows_workers && (!known.has_guessed || (is_last && of.workers.empty()))
+            : is_last;
+    if (guesses) {
         std::ranges::copy(usual_retry_times(), std::back_inserter(times));
+        std::ranges::copy(options_.last_guesses, std::back_inserter(times));
+    }
     std::set<std::string> waiting = retry_queues_of(of, times, version);
     waiting.insert(known.guessed_queues.begin(), known.guessed_queues.end());
     if (of.sum(&worker_report::running) == 0) // so no worker that has answered renews them

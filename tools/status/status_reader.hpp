@@ -23,7 +23,7 @@ struct reader_options {
     /// Also counts the failed and lease queues that workers report, and guesses the retry queues of
     /// workers that have left.
     bool follows_workers = false;
-    /// Further retry delays, which only an exhaustive read tries.
+    /// Further retry delays. If there are any, only an exhaustive read guesses.
     std::vector<std::chrono::milliseconds> last_guesses = {};
     /// May change a status that has only its workers and ready tasks. If it returns false, the
     /// other queues are not counted: the broker logs an error for each one that is missing.
