@@ -56,7 +56,7 @@ class Paths:
     def __init__(self, taskwire, url, scratch):
         self.taskwire, self.url, self.output = taskwire, url, scratch / "output"
         self.env = {**os.environ, "AMQP_URL": url + "/%2f", "PYTHONPATH": str(PEERS), "PYTHONDONTWRITEBYTECODE": "1",
-                    "C_FORCE_ROOT": "1"}
+                    "PYTHONUNBUFFERED": "1", "C_FORCE_ROOT": "1"}
         self.channel = pika.BlockingConnection(pika.URLParameters(url + "?heartbeat=0")).channel()
 
     def produce(self, queue, count, *options):

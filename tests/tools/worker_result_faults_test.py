@@ -2,11 +2,12 @@
 import os
 import resource
 import signal
+import sys
 
 import pika
 
 import worker_support
-from worker_results_test import ResultCase
+from worker_results_test import UPPER, ResultCase
 from worker_support import OwnBrokerCase, until
 
 FULL = {"x-max-length": 0, "x-overflow": "reject-publish"}
@@ -59,9 +60,10 @@ class Faults(ResultCase):
     def test_what_a_handler_prints_when_it_starts_is_no_result(self):
         target = self.other_queue("next")
         self.publish(b"a", b"b")
-        out, _ = self.work("--stay-open", "--then", target, "--max-tasks", "2", self.queue, "--shell",
-                           'sleep 0.3; echo loaded; while read -r t body; do echo $body; echo task-done $t 0; done')
-        self.assertEqual((out, self.bodies(target)), (b"loaded\n", ["a", "b"]))
+        out, _ = self.work("--stay-open", "--then", target, "--max-tasks", "2", self.queue, sys.executable, "-c",
+                           f"import time; time.sleep(0.3); print('loaded')\n{UPPER}",
+                           env={name: value for name, value in os.environ.items() if name != "PYTHONUNBUFFERED"})
+        self.assertEqual((out, self.bodies(target)), (b"loaded\n", ["A", "B"]))
 
     def test_the_timeout_also_limits_a_stalled_reader(self):
         self.start("--reply", self.queue, "head", "-c", "{}", "/dev/zero")

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 #include <variant>
 
@@ -153,6 +154,10 @@ child_spec child_slot::make_spec() {
                          options.timeout);
     if (options.passed_url)
         variables.push_back("AMQP_URL=" + *options.passed_url);
+    // Start-up output that stays in a buffer would become part of the first result.
+    if ((options.replies || !options.next_queue.empty()) &&
+        std::getenv("PYTHONUNBUFFERED") == nullptr)
+        variables.emplace_back("PYTHONUNBUFFERED=1");
     spec.environment = child_environment(environ, variables);
     spec.input = &input_;
     spec.kill_after = options.kill_after;
