@@ -174,6 +174,13 @@ class SharedLimits(AdminCase):
         self.hear(worker, "--shared-jobs can be checked again")
         until(lambda: (self.count(), self.permit_count()) == (1, 1), "the task and its permit to be reclaimed")
 
+    def test_three_connections_serve_both_limits_and_a_producer_that_waits(self):
+        self.tasks(1)
+        self.broker = self.add_user('<<"max-connections">> => 3', ".*")
+        worker = self.start("--shared-jobs", "1", "--shared-rate", "5/s", "--reply", self.queue, "echo", "{}")
+        self.assertEqual(worker.stdout.readline(), b"0\n")
+        self.assertEqual(self.taskwire("producer", "--reconnect", "30s", "--wait", self.queue, "a")[0], "a\n")
+
     def test_a_lone_worker_reports_its_wait_and_a_lost_record(self):
         starts, address = self.queue + ".shared-rate.starts", os.path.join(self.folder.name, "health")
         self.tasks(2)
@@ -211,8 +218,8 @@ class SharedLimits(AdminCase):
         self.work("--shared-jobs", "1", "--shared-rate", "1/h", "--once", self.queue, "true")
         until(lambda: self.permit_count() + self.permit_count(".shared-rate") == 0, "the permits to be free")
         permit = self.channel.basic_consume(self.permits, print)
-        self.assertIn("other workers use that limit", self.taskwire("delete", "-y", self.queue)[1])
-        self.assertEqual(self.limit_queues(), list(SUFFIXES[:2]))
+        self.assertIn("workers are using", self.taskwire("delete", "-y", self.queue, expect=75)[1])
+        self.assertEqual(self.limit_queues(), list(SUFFIXES))
         self.channel.basic_cancel(permit)
         self.taskwire("delete", "-y", self.queue)
         self.assertEqual(self.limit_queues(), [])

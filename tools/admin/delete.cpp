@@ -126,7 +126,7 @@ asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status
     co_return false;
 }
 
-/// Workers of other queues may be using the limit, through --shared-limit.
+/// A limit also shows workers that have no roll call, or that serve other queues.
 asio::awaitable<void> find_limit(carrier& by, limit_queues limit, state_queues& out) {
     const side_channel on(by);
     const std::vector<planned_queue> planned = limit.all();
@@ -169,9 +169,10 @@ asio::awaitable<state_queues> find_state_queues(carrier& by, const status::queue
 std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
                                            const state_queues& state,
                                            const delete_options& options) {
-    const bool has_leftovers = of.state == status::queue_state::missing &&
-                               (of.is_paused == true || state.has_schedule ||
-                                !state.of_limits.empty() || !parts_of(of).empty());
+    const bool has_leftovers =
+        of.state == status::queue_state::missing &&
+        (of.is_paused == true || state.has_schedule || !state.of_limits.empty() ||
+         !state.limits_in_use.empty() || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
         return of.problem;
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
@@ -181,6 +182,10 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
                                       ? status::count_of(workers, "worker")
                                       : status::count_of(of.consumers.value_or(0), "consumer")),
                       "stop them first; taskwire status lists the workers", exit_code::temporary};
+    if (!state.limits_in_use.empty())
+        return advice{
+            fmt::format("nothing was deleted: workers are using '{}'", state.limits_in_use.front()),
+            "stop all workers with that limit first", exit_code::temporary};
     if (!of.notes.empty())
         return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
     if (state.has_schedule && !options.takes_schedules)
@@ -333,8 +338,8 @@ asio::awaitable<int> delete_parts(session& run, carrier& by, const status::queue
         co_await delete_one(by, schedule_queue_of(of.queue));
     for (const std::string& each : state.of_limits)
         co_await delete_one(by, each);
-    for (const std::string& each : state.limits_in_use)
-        run.log().info(fmt::format("'{}' stays, because other workers use that limit", each));
+    if (!state.of_limits.empty())
+        run.log().info(fmt::format("deleted the shared limits of '{}'", of.queue));
     failed_counts failed;
     int exit_status = to_int(exit_code::ok);
     if (!of.failed_queues.empty())

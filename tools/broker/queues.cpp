@@ -175,13 +175,17 @@ asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
         } catch (const error& fault) {
             refusal.emplace(fault);
         }
-        bool has_room = is_first_try && by.reclaimer() != nullptr && refusal->reason() != nullptr &&
-                        refusal->reason()->text.find("queue limit in") != std::string::npos;
+        bool has_room = is_first_try && by.reclaimer() != nullptr && is_queue_limit(*refusal);
         if (has_room)
             has_room = co_await by.reclaimer()();
         if (!has_room)
             co_return difference_of(*refusal);
     }
+}
+
+bool is_queue_limit(const error& fault) {
+    return fault.reason() != nullptr &&
+           fault.reason()->text.find("queue limit in") != std::string::npos;
 }
 
 asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type type,

@@ -97,6 +97,7 @@ asio::awaitable<queue_answer> survey(side_channel on, std::string queue);
 /// Throws unless the queue exists, may be read, and has a leader that answers.
 asio::awaitable<void> require_leader(side_channel on, std::string queue);
 
+bool is_queue_limit(const error& fault);
 /// The same as with a client. At a queue limit it first tries carrier::reclaimer().
 asio::awaitable<std::string> declare(carrier& by, planned_queue what);
 /// Uses the queue that is there, also if the user may declare none.

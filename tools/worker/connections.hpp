@@ -22,6 +22,13 @@ enum class request_risk {
     always,         // see refusal_may_overflow
 };
 
+/// The third connection of a worker with shared limits; see permit_client.
+struct permit_connection {
+    wake_up connected;
+    connection handle = {};
+    bool is_connecting = false;
+};
+
 /// A worker's two connections. The main connection holds the tasks. It publishes only as a last
 /// resort, because a broker alarm could then block acknowledgements. The control connection is open
 /// only while it is in use.
@@ -46,6 +53,7 @@ class connections {
     /// Null until the worker has opened it.
     client& main() { return main_; }
     carrier& control() { return control_; }
+    permit_connection& permits() { return permits_; }
 
     /// *Errors*: throws taskwire::error.
     asio::awaitable<side_channel> open_side_channel(request_risk risk = request_risk::none);
@@ -75,6 +83,7 @@ class connections {
     reporter& log_;
     client main_;
     carrier control_;
+    permit_connection permits_{wake_up(strand_)};
     bool may_overflow_;
     std::vector<std::function<void()>> releases_;
     std::optional<clock::time_point> short_since_;

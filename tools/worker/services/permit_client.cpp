@@ -2,6 +2,7 @@
 
 #include <broker/errors.hpp>
 #include <broker/queue_stats.hpp>
+#include <broker/queues.hpp>
 #include <broker/side_channel.hpp>
 #include <io/escalate.hpp>
 #include <task_format/format.hpp>
@@ -35,6 +36,7 @@ permit_client::permit_client(connections& over, settings options)
     : strand_(over.executor()),
       main_(over.main()),
       control_(over.control()),
+      shared_(over.permits()),
       options_(std::move(options)),
       has_heard_(strand_) {}
 
@@ -61,7 +63,7 @@ asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request
     co_return answer;
 }
 
-/// The client would restore them, even those that are no longer needed.
+/// Closes all consumers, so that the main connection restores none when it reconnects.
 void permit_client::drop_consumers() {
     for (const auto& [number, each] : std::exchange(permits_, {}))
         each.close(asio::detached);
@@ -91,15 +93,35 @@ asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
     co_await renew(options_.queues.line.name());
 }
 
-asio::awaitable<void> permit_client::connect() {
+asio::awaitable<connection> permit_client::share_connection() {
+    while (shared_.is_connecting)
+        co_await shared_.connected.wait();
+    if (is_closed_)
+        throw error(failure{errc::cancelled});
+    if (shared_.handle && !shared_.handle.reason())
+        co_return shared_.handle;
     connect_options to = control_.broker();
     std::string& name = to.protocol.connection_name;
     name = name.substr(0, name.rfind(" (")) + " (permits)";
     to.on_blocked = {};
-    permits_.clear();
     auto token = asio::bind_cancellation_slot(abort_connect_.slot(), asio::use_awaitable);
+    std::exception_ptr fault;
+    shared_.is_connecting = true;
     try {
-        connection_ = co_await asio::co_spawn(strand_, connection::connect(strand_, to), token);
+        shared_.handle = co_await asio::co_spawn(strand_, connection::connect(strand_, to), token);
+    } catch (...) {
+        fault = std::current_exception();
+    }
+    shared_.is_connecting = false;
+    shared_.connected.now();
+    escalate(fault);
+    co_return shared_.handle;
+}
+
+asio::awaitable<void> permit_client::connect() {
+    permits_.clear();
+    try {
+        connection_ = co_await share_connection();
     } catch (const error& fault) {
         if (!is_over_connection_limit(fault))
             throw;
@@ -153,11 +175,17 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
         co_await questions_.request(request);
         co_return;
     } catch (const error& fault) {
-        if (fault.code() != reply_code::access_refused)
+        if (fault.code() != reply_code::access_refused && !is_queue_limit(fault))
             throw;
         refusal.emplace(fault);
     }
     questions_ = co_await open_channel();
+    if (is_queue_limit(*refusal)) {
+        if (control_.reclaimer())
+            co_await control_.reclaimer()();
+        co_await questions_.request(request);
+        co_return;
+    }
     try {
         co_await read_queue_counts(questions_, plan.name());
     } catch (const error& fault) {

@@ -18,8 +18,8 @@
 
 namespace taskwire::tools::worker {
 
-/// Executes the requests of a permit_pool, one at a time. It has a connection of its own, because
-/// a request to a queue without a leader closes the connection, and because permits must be
+/// Executes the requests of a permit_pool, one at a time. Permits have a connection of their own,
+/// because a request to a queue without a leader closes the connection, and because permits must be
 /// reclaimed sooner than the main connection's backoff allows. It publishes only on the control
 /// connection, so a broker alarm does not block it. At a limit on connections, it makes do with
 /// those that the worker has.
@@ -57,6 +57,7 @@ class permit_client {
 
     asio::awaitable<void> restore(std::uint64_t permit_count);
     asio::awaitable<void> connect();
+    asio::awaitable<connection> share_connection();
     asio::awaitable<channel> open_channel();
     asio::awaitable<channel> open_channel_to_publish();
     asio::awaitable<consumer> subscribe(const std::string& name);
@@ -72,6 +73,7 @@ class permit_client {
     strand strand_;
     client& main_;
     carrier& control_;
+    permit_connection& shared_;
     settings options_;
     connection connection_; // null before the first request, and if it uses_main_
     bool uses_main_ = false;

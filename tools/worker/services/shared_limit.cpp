@@ -73,9 +73,15 @@ void shared_limit::on_scheduled() {
         recording_until_ = pool_.occupied_until();
         asio::co_spawn(context_.executor, keep_record(recording_until_), escalate);
     }
-    if (is_reached() && !std::exchange(has_waited_, true))
-        context_.log.info(fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(),
-                                      context_.options.limit_name));
+    if (!is_reached() || std::exchange(has_waited_, true))
+        return;
+    const std::string& name = context_.options.limit_name;
+    std::string text =
+        fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(), name);
+    if (pool_.limit().records_starts() && pool_.occupied_until() < clock::now())
+        text += fmt::format("; if you have just raised the rate, purge '{}'",
+                            plan_limit_queues(name, true).starts.name());
+    context_.log.info(text);
 }
 
 // --- the record of a start, which holds a slow rate after this worker has exited
@@ -180,9 +186,7 @@ void shared_limit::on_restored() {
             "can now be exceeded after a broker restart",
             option()));
     if (std::exchange(is_reported_, false))
-        context_.log.info(fmt::format(
-            "{} can be checked again; tasks start in {}, when the other workers have reconnected",
-            option(), spell_duration(scheduling::permit_pool::reclaim_time)));
+        context_.log.info(fmt::format("{} can be checked again", option()));
 }
 
 void shared_limit::on_main_lost(const error& cause) {
