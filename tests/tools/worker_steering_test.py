@@ -249,8 +249,8 @@ class Wait(AdminCase):
 
     def test_the_lease_of_a_killed_worker_keeps_it_waiting(self):
         gate = self.gate()
-        self.produce("task")
-        other = self.queue + "-other"  # with several queues, a worker takes leases on every broker
+        self.produce("--queue-type", "classic", "task")
+        other = self.queue + "-other"  # with several classic queues, a worker takes leases on every broker
         self.channel.queue_declare(other, durable=True)
         self.addCleanup(self.channel.queue_delete, other)
         worker = self.start("-v", "--ack-deadline", "1s", "--queue", f"{self.queue},{other}", "--shell", gate.shell())
