@@ -43,6 +43,7 @@ void poller::set_access(std::size_t queue, const queue_access& access, time_poin
 
 void poller::on_connected(bool has_unlimited_timeout, time_point now) {
     has_unlimited_timeout_ = has_unlimited_timeout;
+    counts_expire_at_ = now;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
         source& of = sources_[queue];
         if (of.access.needs_turns &&
@@ -86,8 +87,10 @@ void poller::on_delivery(const origin& from, time_point now) {
         of.delivery_due_at = {};
         if (of.access.is_polled)
             counts_expire_at_ = idle_poll_at_ = now;
-        if (of.access.subscribes_when_idle) // a backlog ends the consumer, with or without room
+        if (of.access.subscribes_when_idle) { // a backlog ends the consumer, with or without room
+            of.ready.reset();
             polled_at_ = {};
+        }
         return;
     }
     idle_poll_at_ = now + idle_pause_min;
@@ -257,9 +260,12 @@ bool poller::has_fresh_counts(bool has_demand, time_point now) {
         poll_all(now);
         idle_poll_at_ = now + idle_pause_.next();
     }
-    for (std::size_t queue = 0; queue < sources_.size() && !has_demand; ++queue)
-        if (may_poll(queue))
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        if (may_poll(queue) && !sources_[queue].ready)
+            poll(queue, now);
+        if (may_poll(queue) && !has_demand)
             actions_.wake_at(idle_poll_at_);
+    }
     return !awaits_poll(now);
 }
 

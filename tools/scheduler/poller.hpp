@@ -84,7 +84,7 @@ class poller {
     };
     struct source {
         queue_access access = {};
-        std::optional<std::uint64_t> ready = {}; // empty before the first answer
+        std::optional<std::uint64_t> ready = {}; // empty until a poll has told
         time_point ready_since = never;
         request poll = {};
         request fetch = {};

@@ -71,7 +71,8 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
                     .is_unplanned = options_.batch_size > 1 && !fits_batch};
     if (from.consumer) {
         consumer_state& consumer = consumers_.at(*from.consumer);
-        added.asked_at = consumer.credited_at;
+        // A consumer of whole batches can have older credit, too.
+        added.asked_at = is_for_backlog(consumer) ? time_point{} : consumer.credited_at;
         added.is_unplanned |= consumer.regained_credit > 0 || !consumer.is_subscribed;
         consumer.regained_credit = tools::scheduling::saturating_sub(consumer.regained_credit, 1);
     } else {
@@ -151,6 +152,8 @@ void scheduling_rules::see(const action::subscribe& what) {
     check(!is_draining_, "a worker that drains starts no consumer");
     consumer_state& consumer = consumers_[what.consumer];
     check(!consumer.is_subscribed, "a consumer is started once");
+    if (holds([&what](const held_task& each) { return each.from.consumer == what.consumer; }))
+        active_at_ = time_.now(); // it had to wait for that task, whose acknowledgement follows
     consumer = {what.queue, what.prefetch, true, time_.now()};
     if (has_idle_consumer(what.queue))
         coverage_.count(rule::idle_worker);

@@ -360,6 +360,8 @@ std::span<const regression> regressions() {
         regression{321397, "crashes multiplied the tasks that made way for a suspect"},
         regression{385152, "a fetch used up --max-tasks although a higher task was waiting"},
         regression{226554, "a task that needed a turn hid a delayed one from the room"},
+        regression{8123185517, "a queue still counted as empty after its consumer had got a task"},
+        regression{8123399605, "a failed poll counted as an empty queue after the reconnect"},
         regression{2438856272364859, "a task that timed out after its run was rerun for ever"}};
     return found;
 }
