@@ -31,10 +31,8 @@ bool ack_sender::has_urgent() const {
 /// One acknowledgement covers all earlier deliveries of its channel, if none of those is unsettled.
 void ack_sender::flush() {
     const auto number_of = [](const settlement& each) { return each.request.delivery; };
-    if (!std::ranges::is_sorted(pending_, {}, number_of))
-        std::ranges::sort(pending_, {}, number_of);
     while (!pending_.empty()) {
-        const settlement last = pending_.back();
+        const settlement last = *std::ranges::max_element(pending_, {}, number_of);
         const bool covers_all = deliveries_.is_first(number_of(last), last.from, last.id.channel);
         std::vector<scheduling::action::settle> reported;
         const std::size_t count = std::erase_if(pending_, [&](const settlement& each) {
@@ -45,6 +43,7 @@ void ack_sender::flush() {
                 reported.push_back(each.request);
             return is_covered;
         });
+        std::ranges::sort(reported, {}, &scheduling::action::settle::delivery);
         send(last, count > 1, reported);
     }
 }
