@@ -4,6 +4,7 @@ import sys
 import time
 
 import celery
+import celery.result
 
 app = celery.Celery(broker=os.environ["AMQP_URL"], backend="rpc://")
 app.conf.update(task_acks_late=True, worker_prefetch_multiplier=128, result_persistent=True)
@@ -18,6 +19,6 @@ if __name__ == "__main__":
     count, body = int(sys.argv[1]), sys.argv[2]
     echo.delay(body).get(timeout=60)  # the worker has started
     start = time.monotonic()
-    for result in [echo.delay(body) for _ in range(count)]:
-        assert result.get(timeout=60) == body
+    results = celery.result.ResultSet([echo.delay(body) for _ in range(count)])
+    assert results.join_native(timeout=60) == [body] * count
     print(count / (time.monotonic() - start))
