@@ -2,7 +2,9 @@
 import os
 import resource
 import signal
+import subprocess
 import sys
+import uuid
 
 import pika
 
@@ -22,6 +24,16 @@ class Faults(ResultCase):
         self.assertEqual(self.bodies(replies), ["fine"])
         self.assertEqual(self.error_of_failed(), "unfit as a result: the broker refused the reply; "
                          "it may exceed max_message_size, or its queue may be full")
+
+    def test_a_reply_waits_for_a_producer_whose_queue_is_full(self):
+        replies = self.other_queue(f"x.reply.{uuid.uuid4()}", **{**FULL, "x-max-length": 1})
+        self.publish(b"a", b"b", reply_to=replies)
+        worker = self.start("--reply", "--max-tasks", "2", self.queue, "cat")
+        self.hear(worker, "the queue may be full")
+        self.assertRaises(subprocess.TimeoutExpired, worker.wait, 4)  # any other queue gets 3 s
+        self.assertEqual(self.take(replies)[2], b"a")
+        self.finish(worker, 0)
+        self.assertEqual(self.bodies(replies), ["b"])
 
     def test_a_malformed_direct_reply_to_does_not_block_the_slot(self):
         """It ends as failed or as done, depending on the broker's version."""

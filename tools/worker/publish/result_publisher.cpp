@@ -21,6 +21,7 @@ namespace {
 constexpr std::size_t missing_queue_count_max = 1'000;
 constexpr std::size_t short_error_size = 200;
 constexpr std::uint8_t persistent_delivery = 2;
+constexpr std::chrono::minutes caller_outage_max{1};
 
 bool is_direct(std::string_view reply_to) {
     return reply_to.starts_with("amq.rabbitmq.reply-to");
@@ -89,6 +90,8 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
         warn(queue, "the broker does not accept this name");
         co_return publish_result::refused;
     }
+    if (outcome.confirmed())
+        full_since_.erase(queue);
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
     if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
         co_return judge(queue, outcome);
@@ -116,13 +119,23 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     }
     if (!is_missing) {
         warn(queue, "the broker refuses the reply; the queue may be full");
-        co_return publish_result::refused;
+        co_return may_caller_return(queue) ? publish_result::failed : publish_result::refused;
     }
     if (missing_reply_queues_.size() == missing_queue_count_max)
         missing_reply_queues_.clear();
     if (missing_reply_queues_.insert(queue).second)
         log_.detail(fmt::format("there is no queue '{}', so its replies are discarded", queue));
     co_return publish_result::confirmed;
+}
+
+/// One of our own reply queues fills up while its caller reconnects, which should fail no task.
+bool result_publisher::may_caller_return(const std::string& full_queue) {
+    if (!is_reply_queue(full_queue))
+        return false;
+    if (full_since_.size() == missing_queue_count_max)
+        full_since_.clear();
+    const auto now = std::chrono::steady_clock::now();
+    return now < full_since_.try_emplace(full_queue, now).first->second + caller_outage_max;
 }
 
 /// A delayed task goes straight to its queue, too: the worker that gets it there postpones it.

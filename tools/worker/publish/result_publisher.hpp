@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -49,6 +50,7 @@ class result_publisher {
     asio::awaitable<publish_result> send_next_task(const scheduling::outgoing& message,
                                                    const delivery& parent, const std::string& id);
     publish_result judge(const std::string& queue, const publish_outcome& outcome);
+    bool may_caller_return(const std::string& full_queue);
     void warn(const std::string& queue, const std::string& problem);
 
     carrier& by_;
@@ -57,7 +59,8 @@ class result_publisher {
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;
     std::set<std::string> missing_reply_queues_; // so that each is asked for once
-    std::string warning_;                        // the last one, which is not repeated
+    std::map<std::string, std::chrono::steady_clock::time_point> full_since_; // by reply queue
+    std::string warning_; // the last one, which is not repeated
     std::chrono::steady_clock::time_point next_check_at_ = {}; // of the queue of --then
 };
 
