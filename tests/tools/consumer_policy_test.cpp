@@ -54,6 +54,12 @@ TEST_SUITE("consumers of several queues") {
         CHECK(at.after(1h).actions.empty());
     }
 
+    TEST_CASE("are not used if one redelivery would fail a task") {
+        scheduler_options options{.weights = {1, 1}};
+        options.retries.lost_run_count_max = 1;
+        CHECK(fixture(options).answer_polls({0, 0}).after(3s).has_no<action::subscribe>());
+    }
+
     TEST_CASE("are cancelled at once when the last slot gets a task that may run long") {
         fixture at({.weights = {1, 1}});
         become_idle(at);

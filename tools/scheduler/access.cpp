@@ -63,16 +63,21 @@ queue_access choose_access(const scheduler_options& options, std::size_t queue,
     // With one queue, a consumer brings the first task of a batch. An auto-delete queue that never
     // has a consumer is not deleted.
     const bool has_consumer = !options.fetches_on_demand() || traits.expires;
+    // The consumers of consumer_policy are cancelled while they have credit, which can cost a task
+    // one delivery count.
+    const bool may_switch = !options.retries.is_worn_out(1);
     return {.consumer_count = has_consumer ? 1U : 0U,
             .keeps_consumer = has_consumer && !may_cancel,
             .expects_deliveries = options.prefetches(),
             .needs_turns = !is_only_queue,
             .is_polled = true,
             .allows_temporary_consumer = has_consumer || !traits.is_auto_delete,
-            .has_consumer_timeout = traits.is_complete && traits.is_quorum &&
+            .has_consumer_timeout = may_switch && traits.is_complete && traits.is_quorum &&
                                     options.long_runs != long_run_policy::ignore,
-            .subscribes_when_idle = may_cancel && !is_only_queue && options.shared_limits.empty(),
-            .subscribes_to_backlog = may_cancel && is_only_queue && !options.limits_starts()};
+            .subscribes_when_idle =
+                may_switch && may_cancel && !is_only_queue && options.shared_limits.empty(),
+            .subscribes_to_backlog =
+                may_switch && may_cancel && is_only_queue && !options.limits_starts()};
 }
 
 } // namespace taskwire::tools::scheduling
