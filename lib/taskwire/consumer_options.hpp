@@ -56,6 +56,10 @@ struct consumer_options {
     /// Pauses before consuming again: the first one and the longest.
     std::chrono::milliseconds consume_again_pause{100};
     std::chrono::milliseconds consume_again_pause_max{30'000};
+    /// The consumer starts paused, and after each `resume` it pauses by itself when
+    /// `prefetch_count` deliveries have come. Like a channel, it ends with its connection, even in
+    /// a client. Not for streams or `no_ack`.
+    bool on_demand = false;
 };
 
 } // namespace taskwire

@@ -224,6 +224,29 @@ TEST_SUITE("handler") {
         take(from.request(spec::queue::delete_{.queue = with.queue}, use_future));
     }
 
+    TEST_CASE("a consumer on demand takes its prefetch once for each resume") {
+        const auto name = "on-demand-" + std::to_string(std::random_device{}());
+        const table quorum{{"x-queue-type", "quorum"}};
+        serving source{{.queue = name, .durable = true, .arguments = quorum}};
+        source.fill(9);
+        restored with{shared_broker()};
+        const auto from = take(with.near.open_consumer(name, {.on_demand = true}, use_future));
+        take_exactly(from, name, 0);
+        for (const std::uint16_t count : std::initializer_list<std::uint16_t>{1, 3, 3}) {
+            take(from.set_prefetch(count, use_future));
+            take(from.resume(use_future));
+            const auto last = take_exactly(from, name, count);
+            CHECK(take(from.ack_up_to(last, use_future)) == settle_result::sent);
+        }
+        const got next = take(from.request(spec::basic::get{.queue = name}, use_future));
+        CHECK_FALSE(next.message.redelivered());
+        CHECK(next.message_count == 1);
+        with.lose();
+        with.seen.recovered();
+        CHECK(from.reason());
+        with.request(spec::queue::delete_{.queue = name});
+    }
+
     TEST_CASE("a new prefetch outlasts a pause and a loss") {
         const auto name = "prefetch-" + std::to_string(std::random_device{}());
         serving source{{.queue = name, .durable = true}};

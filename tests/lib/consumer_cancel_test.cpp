@@ -51,6 +51,29 @@ TEST_SUITE("consumer") {
         CHECK(take(with.from.next(use_future)).body() == "on its way");
     }
 
+    TEST_CASE("on demand: it cancels without a reply when its prefetch has come") {
+        connected with;
+        auto opening = consumer::open(with.near, "jobs", {.on_demand = true}, use_future);
+        with.far.open_channel();
+        const consumer from = take(std::move(opening));
+        for (std::uint64_t round = 1; round <= 2; ++round) {
+            const std::string tag = "ctag-" + std::to_string(round);
+            auto resuming = from.resume(use_future);
+            if (round == 1) {
+                with.far.expect<b::qos>();
+                with.far.send(1, b::qos_ok{});
+            }
+            with.far.expect<b::consume>();
+            with.far.send(1, b::consume_ok{tag});
+            with.far.send_message(1, b::deliver{tag, round, false, "", "jobs"}, {}, "x");
+            take(std::move(resuming));
+            CHECK(take(from.next(use_future)).delivery_tag() == round);
+            const auto cancel = with.far.next_frame();
+            CHECK((cancel && cancel->method == b::cancel::id &&
+                   cancel->payload == '\6' + tag + '\1'));
+        }
+    }
+
     TEST_CASE("cancelled, then replaced: its channel closes") {
         consuming with;
         auto stopping = with.from.cancel(use_future);

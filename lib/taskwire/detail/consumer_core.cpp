@@ -142,6 +142,8 @@ void consumer_core::abandon() {
 
 void consumer_core::on_delivery(const proto::event::delivery& arrived) {
     life_.shorten_pause();
+    if (demand_ > 0 && --demand_ == 0) [[unlikely]]
+        pause_when_full();
     delivery message{arrived.channel, arrived.method, *arrived.message};
     if (position_.is_possible())
         position_.delivered(message.delivery_tag(), message.stream_offset());

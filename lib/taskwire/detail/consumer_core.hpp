@@ -148,6 +148,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     void follow_aim();
     void replace();
     void resume();
+    void pause_when_full();
     void end_on_open_channel(errc why);
     void notify_pool() const;
     bool outlives(proto::interruption why);
@@ -169,6 +170,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::string consumer_tag_;
     std::string replaced_tag_;        ///< with the last prefetch, until it is cancelled
     std::uint16_t prefetch_sent_ = 0; ///< on this channel
+    std::uint16_t demand_ = 0;        ///< deliveries until it pauses; see `on_demand`
     bool has_begun_ = false;
     bool belongs_to_client_ = false;
     bool is_renewal_due_ = false;

@@ -29,6 +29,12 @@ void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id op
                           close_callback done) {
     channel_ = std::move(channel);
     tags_asked_for_ = 0;
+    if (what_.options.on_demand) {
+        prefetch_sent_ = 0;
+        position_.assume_no_stream();
+        life_.want(aim::rest);
+        return consume(operation, std::move(done));
+    }
     life_.become(state::starting);
     prefetch_sent_ = what_.options.prefetch_count;
     const spec::basic::qos qos{.prefetch_count = what_.options.prefetch_count};
@@ -59,6 +65,7 @@ void consumer_core::consume(operation_id operation, close_callback done) {
     }
     const auto tag = fresh_tag();
     is_renewal_due_ = was_paused_ = false;
+    demand_ = what_.options.on_demand && !what_.options.no_ack ? prefetch_sent_ : 0;
     // A stream needs acknowledgements and a prefetch.
     if (what_.options.no_ack || prefetch_sent_ == 0 ||
         (keeper_.is_declared_as_non_stream && keeper_.is_declared_as_non_stream(what_.queue)))
@@ -160,7 +167,8 @@ bool consumer_core::prefetches(std::uint16_t count) const {
 
 /// Two consumers of a stream would both get every message.
 bool consumer_core::may_overlap() const {
-    return !what_.options.exclusive && !position_.is_likely(what_.arguments);
+    return !what_.options.exclusive && !what_.options.on_demand &&
+           !position_.is_likely(what_.arguments);
 }
 
 /// basic.qos holds only for consumers that begin after it. The new one begins first: an auto-delete
@@ -189,6 +197,16 @@ void consumer_core::resume() {
         self->life_.become(state::idle);
         self->follow_aim();
     });
+}
+
+/// The prefetch is used up, so there is no delivery to wait for. Without a reply to the cancel, the
+/// next basic.consume goes out a round trip sooner.
+void consumer_core::pause_when_full() {
+    if (!life_.is(state::consuming))
+        return;
+    channel_->owner().cancel_no_wait(channel_->id(), consumer_tag_);
+    life_.want(aim::rest);
+    life_.become(state::idle);
 }
 
 void consumer_core::probe_queue_type(operation_id operation, close_callback done) {
@@ -288,7 +306,8 @@ void consumer_core::on_closed() {
     const close_reason& why = *channel_->reason();
     if (ended_ && why.code) // it keeps its own reason
         return;
-    const bool is_restored = keeper_.on_ended && channel_->owner().has_ended();
+    const bool is_restored =
+        keeper_.on_ended && channel_->owner().has_ended() && !what_.options.on_demand;
     const bool is_late = keeper_.on_ended && rules().outlives_late &&
                          proto::interruption_of(why) == proto::interruption::late;
     // After a wrong call, reply or offset the consumer needs only another channel. Without the

@@ -52,6 +52,10 @@ class session final : public connection_core, public std::enable_shared_from_thi
         machine_.hand_back(where, delivery_tag);
         after_command();
     }
+    void cancel_no_wait(proto::channel_id where, std::string_view consumer_tag) {
+        machine_.cancel_no_wait(where, consumer_tag);
+        after_command();
+    }
     /// Of a large body, the part that the socket takes at once is not copied; a given one never is.
     proto::publish_result publish(proto::channel_id where, const proto::message_head& head,
                                   const offered_body& body);

@@ -116,6 +116,8 @@ class connection {
     /// Requeues a delivery that no consumer here wants. This counts as an answer that the peer
     /// asked for: see `unsent_replies_max`.
     void hand_back(channel_id where, std::uint64_t delivery_tag);
+    /// Sends basic.cancel with no-wait, ahead of any requests that are queued on the channel.
+    void cancel_no_wait(channel_id where, std::string_view consumer_tag);
     void close_channel(channel_id where, time_point now);
     void close(time_point now);
 

@@ -122,6 +122,16 @@ void connection::hand_back(channel_id where, std::uint64_t delivery_tag) {
         write_settlement(*target, spec::basic::nack{delivery_tag, false, true});
 }
 
+void connection::cancel_no_wait(channel_id where, std::string_view consumer_tag) {
+    channel* const target = find_usable(where);
+    encoded_method cancel = encode_method(spec::basic::cancel{.consumer_tag = consumer_tag});
+    if (target == nullptr || cancel.fault)
+        return;
+    cancel.arguments.back() = 1; // the codec leaves this bit reserved
+    write_method(where.number, cancel.id, cancel.arguments);
+    target->forget_consumer(consumer_tag);
+}
+
 void connection::release_settlements(channel& where) {
     const std::string& held = where.held_settlements;
     if (held.empty())
