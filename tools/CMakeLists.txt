@@ -49,7 +49,7 @@ taskwire_add_room(task_format
         trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES access.cpp ack_queue.cpp child_supervisor.cpp consumer_policy.cpp consumer_set.cpp
+    SOURCES access.cpp ack_queue.cpp child_supervisor.cpp consumer_set.cpp
         deliveries.cpp dispatch.cpp
         end_status.cpp endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp
         lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp

@@ -3,9 +3,11 @@
 
 rates     tasks per second on quorum queues, in interleaved rounds
 requests  requests and channels of a worker with 20 queues, idle and at 2 tasks per second
+trips     round trips per task and slot, and channels opened, behind a delay of 40 ms
 """
 
 import argparse
+import asyncio
 import contextlib
 import functools
 import itertools
@@ -18,6 +20,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import urllib.parse
 
 import pika
 
@@ -25,8 +28,9 @@ import measuring
 import rabbitmq
 from results import interleave
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "tools"))
+sys.path += [str(pathlib.Path(__file__).resolve().parent.parent / each) for each in ("tools", "everyday")]
 from method_proxy import MethodProxy  # noqa: E402
+from proxy import Proxy  # noqa: E402
 
 PEERS = pathlib.Path(__file__).resolve().parent / "peers"
 LINE = "x" * 64 + "\n"
@@ -157,6 +161,30 @@ class Paths:
                        str(len(proxy.channels)), str(len(proxy.connections))]
         proxy.stop()
 
+    def trips(self):
+        for queue_count, filled_count, slots in ((1, 1, 1), (3, 3, 1), (3, 1, 1), (1, 1, 4), (3, 3, 4), (3, 1, 4)):
+            with self.queues(filled_count, 150 * slots) as filled, self.queues(queue_count - filled_count, 0) as empty:
+                trips, channels = asyncio.run(asyncio.wait_for(self.count_trips(filled + empty, slots),
+                                                               measuring.DEADLINE_S))
+            yield [self.taskwire, f"{filled_count} of {queue_count}", str(slots), f"{trips:.2f}", str(channels)]
+
+    async def count_trips(self, queues, slots, skipped=5, counted=80):
+        port = urllib.parse.urlsplit(self.url).port
+        proxy = Proxy(port, 0.04)
+        url = self.url.replace(f":{port}", f":{await proxy.listen()}")
+        worker = await asyncio.create_subprocess_exec(self.taskwire, "worker", "-q", "--url", url, "-j", str(slots),
+                                                      "--queue", ",".join(queues), "--", "echo", stdout=subprocess.PIPE)
+        try:
+            samples = []
+            for count in (skipped, counted):
+                await worker.stdout.readexactly(count * slots)
+                samples.append((proxy.round_trips, proxy.channels_opened))
+        finally:
+            worker.kill()
+            await worker.wait()
+            await proxy.close()
+        return (samples[1][0] - samples[0][0]) / counted, samples[1][1] - samples[0][1]
+
 
 def compare(programs, pairs, count, round_count):
     names = {name for pair in pairs for name in pair}
@@ -173,7 +201,7 @@ def compare(programs, pairs, count, round_count):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", choices=["rates", "requests"])
+    parser.add_argument("part", choices=["rates", "requests", "trips"])
     parser.add_argument("programs", nargs="+", metavar="taskwire", help="the program, and other builds to compare")
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--count", type=int, default=30_000, help="tasks in a run; slow paths get fewer")
@@ -185,6 +213,9 @@ def main():
         if options.part == "rates":
             compare(programs, [each for each in PAIRS if re.search(options.only, " ".join(each))], options.count,
                     options.rounds)
+        elif options.part == "trips":
+            print(measuring.markdown(["program", "queues with tasks", "slots", "round trips", "channels opened"],
+                                     [row for each in programs for row in each.trips()]))
         else:
             print(measuring.markdown(["program", "tasks per second", "requests per second", "channels", "connections"],
                                      [row for each in programs for row in each.requests()]))

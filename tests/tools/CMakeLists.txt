@@ -29,7 +29,7 @@ taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
 taskwire_add_room_test(scheduler
     ../simulation/shared_limits_test.cpp
-    breaker_test.cpp child_supervisor_test.cpp consumer_policy_test.cpp consumer_set_test.cpp
+    access_test.cpp breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp
     crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
     lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
     scheduler_pause_test.cpp scheduler_results_test.cpp scheduler_test.cpp task_history_test.cpp)

@@ -59,6 +59,37 @@ TEST_SUITE("outbox") {
         }
     }
 
+    TEST_CASE_FIXTURE(outbox_fixture, "tasks share the pause of their destination") {
+        for (const delivery_number task : {1U, 2U, 3U}) {
+            box.put(task, {{.address = 5}}, {});
+            box.on_published(sent().at(0), publish_result::failed, now + task * 100ms);
+        }
+        SUBCASE("until it is over") {
+            box.on_deadline(now + 1'100ms);
+            CHECK(sent().size() == 3);
+        }
+        SUBCASE("until it confirms a message") {
+            box.put(4, {{.address = 6}, {.address = 5}}, {});
+            const auto fresh = sent();
+            box.on_published(fresh.at(0), publish_result::confirmed, now + 400ms);
+            CHECK(sent().empty());
+            box.on_published(fresh.at(1), publish_result::confirmed, now + 400ms);
+            const auto again = sent();
+            REQUIRE(again.size() == 2);
+            CHECK(box.on_published(again[0], publish_result::confirmed, now + 400ms).at(0).task ==
+                  1);
+            CHECK(box.task_of(sent().at(0)) == 3);
+        }
+    }
+
+    TEST_CASE_FIXTURE(outbox_fixture, "other tasks' confirms do not hurry a refused result") {
+        box.put(1, {{}}, {});
+        box.on_published(sent().at(0), publish_result::refused, now);
+        box.put(2, {{}}, {});
+        box.on_published(sent().at(0), publish_result::confirmed, now);
+        CHECK(sent().empty());
+    }
+
     TEST_CASE_FIXTURE(outbox_fixture, "awaits a message in flight for longer than it tries") {
         box.put(7, {{}}, {now, now + 5s});
         const auto number = sent().at(0);

@@ -63,8 +63,7 @@ struct backlog {
     int count = 0;
 };
 
-/// Empty queues are probed only until they get consumers.
-constexpr poll_intervals polling_only{.subscribe_after = 1h};
+constexpr poll_intervals polling_only{.federation = 1h};
 
 doctest::Approx about(double value) {
     return doctest::Approx(value).epsilon(0.03);

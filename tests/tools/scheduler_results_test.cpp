@@ -58,6 +58,23 @@ TEST_CASE("with a prefetch, a task awaits the confirms of its results without it
     }
 }
 
+TEST_CASE("a task occupies a slot again while its result is") {
+    fixture f({.prefetch = 8});
+    const delivery_number task = deliver_request(f);
+    const delivery_number second = f.deliver("b");
+    const delivery_number third = f.deliver("c");
+    f.end(task, printing(0));
+    SUBCASE("refused") {
+        f.publish(task, publish_result::failed);
+    }
+    SUBCASE("not answered") {
+        f.after(200ms);
+    }
+    CHECK(f.end(second).has_no<action::run>());
+    CHECK(f.tasks.is_stuck());
+    CHECK(f.after(1s).publish(task).one<action::run>().task == third);
+}
+
 TEST_CASE("a stop waits for chained tasks as long as the broker keeps confirming") {
     fixture f;
     const delivery_number task = f.deliver("a");

@@ -49,6 +49,22 @@ class Faults(ResultCase):
         self.assertIn("has not confirmed its result", self.finish(worker, 75)[1])
         self.assertEqual(self.bodies(), ["a"])
 
+    def test_a_full_next_queue_keeps_prefetched_tasks_from_running(self):
+        self.publish(*[b"a"] * 50)
+        gate, runs = self.gate(), os.path.join(self.folder.name, "runs")
+        worker = self.start("--stay-open", "--prefetch", "50", "--then", self.other_queue("full", **FULL), self.queue,
+                            "--shell", f'while read -r ticket body; do echo >>{runs}; {gate.shell()}; echo "$body"; '
+                            'echo "task-done $ticket 0"; done')
+        self.until_count(0)
+        gate.let_go()
+        self.hear(worker, "the queue may be full")
+        gate.let_go(49)
+        self.assertRaises(subprocess.TimeoutExpired, worker.wait, 1)
+        worker.send_signal(signal.SIGTERM)
+        self.finish(worker, 75)
+        self.assertLessEqual(os.path.getsize(runs), 2)
+        self.until_count(50)
+
     def test_a_deleted_next_queue_is_created_again(self):
         target, gate = self.other_queue("next"), self.gate()
         self.addCleanup(self.channel.queue_delete, target + ".failed")

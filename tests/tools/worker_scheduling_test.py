@@ -4,6 +4,7 @@
 Usage: worker_scheduling_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import collections
+import json
 import os
 import signal
 import subprocess
@@ -13,6 +14,7 @@ import time
 import pika
 
 import worker_support
+from method_proxy import MethodProxy
 from worker_supply_test import ECHO, SupplyCase
 from worker_support import OwnBrokerCase, until
 
@@ -125,16 +127,45 @@ class Room(SchedulingCase):
 
 
 class Consumers(SchedulingCase):
-    def test_an_idle_worker_subscribes_until_its_slot_is_busy(self):
+    def through_proxy(self):
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        self.broker = proxy.url
+        return proxy
+
+    def test_an_idle_worker_takes_one_task_of_a_burst_in_several_queues(self):
         self.fill(self.queue, [])
         self.fill(self.other, [])
-        self.start("-j1", *self.both, "--shell", self.gate.shell())
-        until(lambda: self.consumers(self.queue) and self.consumers(self.other), "consumers")
-        self.fill(self.other, ["slow"])
+        worker = self.start("-vv", "-j1", *self.both, "--shell", self.gate.shell())
+        self.hear(worker, "fetch 1 from queue 2")  # by then it has been idle for seconds
+        self.channel.confirm_delivery()
+        for each in (self.queue, self.other):
+            self.channel.basic_publish("", each, b"task")
         self.gate.await_begun()
-        until(lambda: not self.consumers(self.queue), "the cancel")
-        self.fill(self.queue, ["next"])
-        self.assertEqual(self.lines("--once", self.queue, *ECHO), [[self.queue, "next", "0"]])
+        self.assertEqual(self.count() + self.count(self.other), 1)
+
+    def test_the_tasks_of_a_queue_share_one_channel(self):
+        for each in (self.queue, self.other):
+            self.fill(each, [])
+        proxy = self.through_proxy()
+        self.start("-j12", "--no-roll-call", *self.both, "--shell", self.gate.shell())
+        for each in (self.queue, self.other) * 6:
+            self.channel.basic_publish("", each, b"task")
+            self.gate.await_begun()
+        until(lambda: len(proxy.channels) <= 4, "the end of the other channels")
+
+    def test_a_worker_that_takes_no_more_tasks_reclaims_its_own_after_a_reconnect(self):
+        self.fill(self.queue, ["first", "second", "third"])
+        self.fill(self.other, [])
+        proxy = self.through_proxy()
+        for queues in ((self.queue,), self.both):
+            worker = self.start("-v", "--once", *queues, "--shell", f"{self.record}; {self.gate.shell()}")
+            self.gate.await_begun()
+            proxy.reset_connections()
+            self.hear(worker, "redelivered while it is running")
+            self.gate.let_go()
+            self.finish(worker, 0)
+        self.assertEqual(([body for _, _, body in self.runs()], self.count()), (["first", "second"], 1))
 
     def test_the_weights_divide_a_prefetch(self):
         self.fill(self.queue, range(40))
@@ -305,6 +336,18 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         self.fill(self.other, [])
         self.work(*self.both, "--exit-when-empty", "--shell", f"{self.record}; sleep 4")
         self.assertEqual(self.runs(), [(self.queue, "0", "long")])
+
+    def test_a_federated_queue_is_served(self):
+        self.node.call("""File = rabbit_plugins:enabled_plugins_file(),
+            ok = rabbit_file:write_term_file(File, [[rabbitmq_federation]]), rabbit_plugins:ensure(File).""")
+        upstream = self.queue + "-upstream"
+        self.fill(upstream, range(20))
+        self.fill(self.queue, [])
+        self.node.do("ctl", "set_parameter", "federation-upstream", "old",
+                     json.dumps({"uri": self.broker + "%2F", "queue": upstream}))
+        self.node.do("ctl", "set_policy", self.queue, f"^{self.queue}$", '{"federation-upstream": "old"}')
+        runs = self.lines("--max-tasks", "20", *self.both, *ECHO)
+        self.assertCountEqual([int(body) for _, body, _ in runs], range(20))
 
     def test_a_queue_that_may_not_be_read_fails_the_start(self):
         self.fill(self.queue, ["high"])

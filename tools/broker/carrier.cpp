@@ -237,6 +237,13 @@ void carrier::close_when_idle(std::chrono::milliseconds time, std::function<bool
     is_needed_ = std::move(is_needed);
 }
 
+void carrier::close_soon() {
+    constexpr std::chrono::milliseconds time_left{250};
+    if (!publisher_)
+        used_at_ = std::chrono::steady_clock::now() + time_left - idle_time_;
+    watch_use();
+}
+
 void carrier::watch_use() {
     if (!is_needed_ || !is_connected())
         return;

@@ -82,6 +82,8 @@ class carrier {
 
     /// From now on the connection closes after `time` without use, unless it `is_needed`.
     void close_when_idle(std::chrono::milliseconds time, std::function<bool()> is_needed);
+    /// Shortens that time for once, unless the connection also carries copies.
+    void close_soon();
     /// `make_room` closes channels that the tool can do without. The carrier then tries again.
     void on_channel_limit(std::function<asio::awaitable<void>()> make_room) {
         make_room_ = std::move(make_room);

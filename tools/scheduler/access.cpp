@@ -14,18 +14,18 @@ bool needs_consumer(const queue_traits& traits) {
 
 /// A fetch would bypass the active consumer. It takes no task ahead, because a stop would change
 /// their order.
-queue_access single_active_access(const scheduler_options& options, const queue_traits& traits) {
+pinned_consumer single_active_access(const scheduler_options& options, const queue_traits& traits) {
     const std::size_t share = options.slot_count * options.batch_size / options.consumer_count;
-    // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled, and that of a
-    // batch can be running tasks while it has credit.
-    const bool may_cancel = !needs_consumer(traits) && !options.fetches_on_demand() && share == 1;
-    return {.consumer_count = 1,
-            .consumer_prefetch = share,
-            .keeps_consumer = !may_cancel || !traits.is_quorum,
-            .yields_to_lease = may_cancel && options.rate.interval.count() == 0,
-            .is_single_active = true,
-            .expects_deliveries = options.prefetches(),
-            .needs_turns = options.has_several_queues()};
+    pinned_consumer result{.consumers = {1, share}, .is_single_active = true};
+    // The consumer of a batch can be running tasks while it has credit.
+    if (needs_consumer(traits) || options.fetches_on_demand() || share > 1)
+        return result;
+    // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled.
+    if (traits.is_quorum)
+        result.released = pinned_consumer::release::between_tasks;
+    else if (options.rate.interval.count() == 0)
+        result.released = pinned_consumer::release::at_lease;
+    return result;
 }
 
 std::size_t prefetch_share(const scheduler_options& options, std::uint32_t weight) {
@@ -45,39 +45,58 @@ bool can_divide_prefetch(const scheduler_options& options) {
 
 queue_access choose_access(const scheduler_options& options, std::size_t queue,
                            const queue_traits& traits) {
-    const bool is_only_queue = !options.has_several_queues();
-    const bool may_cancel = !needs_consumer(traits);
+    using enum fetching::consumer;
     if (traits.has_single_active_consumer)
         return single_active_access(options, traits);
-    if (!options.fetches_on_demand() && options.batch_size == 1) {
-        return {.consumer_count = options.consumer_count,
-                .consumer_prefetch = options.prefetch / options.consumer_count,
-                .keeps_consumer = !may_cancel,
-                .expects_deliveries = options.prefetches()};
+    if (options.fetches_on_demand()) {
+        if (!needs_consumer(traits) && can_divide_prefetch(options))
+            return standing_consumers{1, prefetch_share(options, options.weights[queue])};
+        // An auto-delete queue that never has a consumer is not deleted.
+        return fetching{traits.expires ? pinned : none};
     }
-    if (may_cancel && can_divide_prefetch(options)) {
-        return {.consumer_count = 1,
-                .consumer_prefetch = prefetch_share(options, options.weights[queue]),
-                .expects_deliveries = true};
-    }
-    // With one queue, a consumer brings the first task of a batch. An auto-delete queue that never
-    // has a consumer is not deleted.
-    const bool has_consumer = !options.fetches_on_demand() || traits.expires;
-    // The consumers of consumer_policy are cancelled while they have credit, which can cost a task
-    // one delivery count.
-    const bool may_switch = !options.retries.is_worn_out(1);
-    return {.consumer_count = has_consumer ? 1U : 0U,
-            .keeps_consumer = has_consumer && !may_cancel,
-            .expects_deliveries = options.prefetches(),
-            .needs_turns = !is_only_queue,
-            .is_polled = true,
-            .allows_temporary_consumer = has_consumer || !traits.is_auto_delete,
-            .has_consumer_timeout = may_switch && traits.is_complete && traits.is_quorum &&
-                                    options.long_runs != long_run_policy::ignore,
-            .subscribes_when_idle =
-                may_switch && may_cancel && !is_only_queue && options.shared_limits.empty(),
-            .subscribes_to_backlog =
-                may_switch && may_cancel && is_only_queue && !options.limits_starts()};
+    if (options.batch_size > 1)
+        return fetching{needs_consumer(traits) ? pinned : standing};
+    const standing_consumers all{options.consumer_count, options.prefetch / options.consumer_count};
+    if (needs_consumer(traits))
+        return pinned_consumer{all};
+    return all;
+}
+
+standing_consumers consumers_of(const queue_access& access) {
+    if (const auto* standing = std::get_if<standing_consumers>(&access))
+        return *standing;
+    if (const auto* pinned = std::get_if<pinned_consumer>(&access))
+        return pinned->consumers;
+    const auto* fetched = std::get_if<fetching>(&access);
+    return {fetched != nullptr && fetched->beside != fetching::consumer::none ? 1U : 0U};
+}
+
+const pinned_consumer* pin_of(const queue_access& access) {
+    static constexpr pinned_consumer for_one_task;
+    if (const auto* fetched = std::get_if<fetching>(&access))
+        return fetched->beside == fetching::consumer::pinned ? &for_one_task : nullptr;
+    return std::get_if<pinned_consumer>(&access);
+}
+
+bool is_single_active(const queue_access& access) {
+    const pinned_consumer* const pin = pin_of(access);
+    return pin != nullptr && pin->is_single_active;
+}
+
+bool needs_turns(const scheduler_options& options, const queue_access& access) {
+    return options.has_several_queues() && pin_of(access) != nullptr;
+}
+
+consumer_uses choose_consumer_uses(const scheduler_options& options, const queue_access& access,
+                                   const queue_traits& traits) {
+    if (traits.is_auto_delete && pin_of(access) == nullptr) // the cancel would delete the queue
+        return {};
+    // A consumer for a single task often gets none, and a delivery can cross its cancel.
+    const bool may_miss = traits.is_complete && !options.retries.is_worn_out(1);
+    return {.bulk = true,
+            .timeout = may_miss && traits.is_quorum && options.long_runs != long_run_policy::ignore,
+            .federation =
+                may_miss && consumers_of(access).count == 0 && options.shared_limits.empty()};
 }
 
 } // namespace taskwire::tools::scheduling

@@ -4,40 +4,65 @@
 #include <task_format/queue_traits.hpp>
 
 #include <cstddef>
+#include <variant>
 
 namespace taskwire::tools::scheduling {
 
-/// How the worker takes tasks from one queue. The default is not at all.
-///
-/// A consumer cannot be paused, only cancelled, and that is safe only while its prefetch is used
-/// up: RabbitMQ up to 4.2 counts a delivery that crosses the cancel as a failed one. So a consumer
-/// is used where its prefetch matches the worker's room. Where it cannot, the worker polls the
-/// queue and fetches tasks when it has room for them.
-struct queue_access {
-    std::size_t consumer_count = 0;
-    std::size_t consumer_prefetch = 1;
-    /// The last consumer stays until the worker ends, even if its next task has to wait.
-    bool keeps_consumer = false;
-    /// Except while a task is leased, which can take hours.
-    bool yields_to_lease = false;
-    /// The consumer also stays during a drain, until the queue's running tasks have ended.
-    bool is_single_active = false;
-    /// Tasks are likely to be on their way, so even a drain waits for them before it cancels.
-    bool expects_deliveries = false;
-    /// Its tasks arrive whether or not a slot is free, and then compete with the other queues.
-    bool needs_turns = false;
-
-    bool is_polled = false;
-    /// A fetch may use a temporary consumer, which can take many tasks at once.
-    bool allows_temporary_consumer = false;
-    /// Such a consumer is also the only way to extend the timeout of a fetched task.
-    bool has_consumer_timeout = false;
-    /// See consumer_policy.
-    bool subscribes_when_idle = false;
-    bool subscribes_to_backlog = false;
+/// Consumers whose prefetch matches the worker's room. They are cancelled while there is none.
+struct standing_consumers {
+    std::size_t count = 0;
+    std::size_t prefetch = 1; // of each
 };
+
+/// The same for a special queue, but the last consumer stays even if its next task has to wait.
+struct pinned_consumer {
+    enum class release {
+        at_exit,
+        at_lease, // which can take hours
+        between_tasks,
+    };
+
+    standing_consumers consumers = {1};
+    release released = release::at_exit;
+    /// It also stays during a drain, until the queue's running tasks have ended.
+    bool is_single_active = false;
+};
+
+/// The worker polls the queue, and fetches tasks when it has room for them.
+struct fetching {
+    /// A consumer for one task: the first of a batch, or one that keeps the queue from expiring.
+    enum class consumer { none, standing, pinned };
+
+    consumer beside = consumer::none;
+};
+
+/// How the worker takes tasks from one queue; std::monostate while the queue is closed.
+///
+/// The rule is that the credit which the worker has given the broker never exceeds its room. Only
+/// a pinned consumer is exempt. Credit cannot be withdrawn safely: a delivery that crosses a cancel
+/// is redelivered, and RabbitMQ up to 4.2 counts it as a failed one. So where several queues or a
+/// batch compete for the room, the worker gives credit only for one fetch at a time.
+using queue_access = std::variant<std::monostate, standing_consumers, pinned_consumer, fetching>;
 
 queue_access choose_access(const scheduler_options& options, std::size_t queue,
                            const queue_traits& traits);
+
+/// All consumers that the queue may have, including a pinned one.
+standing_consumers consumers_of(const queue_access& access);
+/// Null if none of them is pinned.
+const pinned_consumer* pin_of(const queue_access& access);
+bool is_single_active(const queue_access& access);
+/// True if tasks arrive whether or not a slot is free, and then compete with the other queues.
+bool needs_turns(const scheduler_options& options, const queue_access& access);
+
+/// What a fetch from one queue may use a temporary consumer for. Otherwise it is a basic.get.
+struct consumer_uses {
+    bool bulk = false;       // to take many tasks at once
+    bool timeout = false;    // to extend the broker's timeout
+    bool federation = false; // an empty queue pulls from its upstream only for a consumer
+};
+
+consumer_uses choose_consumer_uses(const scheduler_options& options, const queue_access& access,
+                                   const queue_traits& traits);
 
 } // namespace taskwire::tools::scheduling

@@ -44,6 +44,7 @@ struct outgoing {
     std::shared_ptr<const run_result> result = {}; // set if it is not a copy
     std::size_t position = 0;                      // in run_output::next_tasks
     unsigned refusal_count = 0;                    // kept by the outbox
+    std::size_t address = 0; // tells the queues of one kind of destination apart
 };
 
 /// What the scheduler asks its driver to do. A comment names the input that reports the result.
@@ -74,7 +75,7 @@ struct fetch {
     /// The queue claims to be empty, but may have no leader. The request can then make the broker
     /// close the connection, so it must not use the one that holds the other tasks.
     bool is_probe = false;
-    bool uses_consumer = false; // a temporary one; basic.get takes only one task
+    bool uses_consumer = false; // a temporary one; see consumer_uses
 };
 
 /// No further task is taken. This is only a notice: the consumers get their own `cancel`.

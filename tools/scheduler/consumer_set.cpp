@@ -1,12 +1,24 @@
 #include <scheduler/consumer_set.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <span>
 
 namespace taskwire::tools::scheduling {
 
+namespace {
+
+bool is_pinned(const queue_access& access, bool has_lease) {
+    using enum pinned_consumer::release;
+    const pinned_consumer* const pin = pin_of(access);
+    return pin != nullptr &&
+           (pin->released == at_exit || (pin->released == at_lease && !has_lease));
+}
+
+} // namespace
+
 consumer_set::consumer_set(const scheduler_options& options, action_queue& actions)
-    : actions_(actions) {
+    : options_(options), actions_(actions) {
     const std::size_t count = options.has_several_queues() ? 1 : options.consumer_count;
     for (std::size_t queue = 0; queue < options.queue_count(); ++queue) {
         queues_.push_back({.first = consumers_.size(), .count = count});
@@ -20,8 +32,14 @@ std::optional<std::size_t> consumer_set::on_delivery(std::size_t consumer) {
 }
 
 void consumer_set::on_settling(std::size_t consumer) {
+    assert(consumers_[consumer].unsettled > 0);
     --consumers_[consumer].unsettled;
     ++consumers_[consumer].settling;
+}
+
+void consumer_set::on_claim_lost(std::size_t consumer) {
+    assert(consumers_[consumer].unsettled > 0);
+    --consumers_[consumer].unsettled;
 }
 
 void consumer_set::plan(const capacity& room, bool is_connected) {
@@ -37,6 +55,8 @@ void consumer_set::on_settlements_sent() {
 void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
     const queue_state& of = queues_[queue];
     const queue_capacity& own = room.queues[queue];
+    const standing_consumers wanted = consumers_of(of.access);
+    assert(wanted.count <= of.count && wanted.prefetch > 0);
     // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
     const std::uint64_t taken = own.held + own.incoming;
     const std::uint64_t free_count =
@@ -50,9 +70,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
             if (!each.is_listening() || each.is_full() != is_full)
                 continue;
             const bool is_surplus = left == 0 && (is_full || own.is_halted);
-            // A consumer for whole batches may never fill up once the backlog has ended.
-            const bool is_outdated = each.prefetch != of.access.consumer_prefetch &&
-                                     (is_full || (of.access.is_polled && each.prefetch > 1));
+            const bool is_outdated = is_full && each.prefetch != wanted.prefetch;
             if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
                 cancel(number, room);
             else
@@ -64,12 +82,12 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
         const bool is_free = each.phase == consumer_phase::idle && each.unsettled == 0;
         if (!is_free || !is_connected || !is_usable(number))
             continue;
-        if (left < (of.access.is_polled ? of.access.consumer_prefetch : 1) &&
-            !must_stay(number, room))
+        if (left == 0 && !must_stay(number, room))
             return;
         each.phase = consumer_phase::subscribed;
-        each.prefetch = of.access.consumer_prefetch;
-        each.expects_deliveries = of.access.expects_deliveries;
+        each.prefetch = wanted.prefetch;
+        each.expects_deliveries = options_.prefetches() ||
+                                  (options_.has_several_queues() && pin_of(of.access) == nullptr);
         left = saturating_sub(left, each.prefetch);
         actions_.push(action::subscribe{number, queue, each.prefetch});
     }
@@ -77,6 +95,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
 
 void consumer_set::cancel(std::size_t consumer, const capacity& room) {
     consumer_state& each = consumers_[consumer];
+    assert(each.phase == consumer_phase::subscribed);
     each.phase = consumer_phase::cancelling;
     actions_.push(action::cancel{consumer, !each.is_full() &&
                                                (!room.is_draining || each.expects_deliveries)});
@@ -84,28 +103,30 @@ void consumer_set::cancel(std::size_t consumer, const capacity& room) {
 
 bool consumer_set::is_usable(std::size_t consumer) const {
     const queue_state& of = queues_[consumers_[consumer].queue];
-    const bool is_lent = is_lending_ && (consumer != of.first || !of.access.keeps_consumer);
-    return consumer - of.first < of.access.consumer_count && !is_lent;
+    const bool is_lent = is_lending_ && (consumer != of.first || !is_pinned(of.access, false));
+    return consumer - of.first < consumers_of(of.access).count && !is_lent;
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
     const consumer_state& own = consumers_[consumer];
     const queue_state& of = queues_[own.queue];
     if (room.is_draining) {
-        return of.access.is_single_active && own.phase == consumer_phase::subscribed &&
+        return is_single_active(of.access) && own.phase == consumer_phase::subscribed &&
                room.queues[own.queue].running > 0;
     }
     const auto is_other = [&own](const consumer_state& each) {
         return &each != &own && each.phase == consumer_phase::subscribed;
     };
-    return of.access.keeps_consumer && !(of.access.yields_to_lease && room.has_lease) &&
+    return is_pinned(of.access, room.has_lease) &&
            std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
 }
 
-bool consumer_set::is_listening(std::size_t queue) const {
+std::size_t consumer_set::credit(std::size_t queue) const {
     const queue_state& of = queues_[queue];
-    return std::ranges::any_of(std::span(consumers_).subspan(of.first, of.count),
-                               &consumer_state::is_listening);
+    std::size_t result = 0;
+    for (const consumer_state& each : std::span(consumers_).subspan(of.first, of.count))
+        result += each.is_listening() ? each.credit() : 0;
+    return result;
 }
 
 bool consumer_set::is_quiet(const capacity& room) const {
@@ -137,7 +158,8 @@ bool consumer_set::is_halting(const capacity& room) const {
 
 bool consumer_set::may_hand_over() const {
     return std::ranges::any_of(consumers_, [this](const consumer_state& each) {
-        return queues_[each.queue].access.is_single_active && each.is_listening() && each.is_full();
+        return is_single_active(queues_[each.queue].access) && each.is_listening() &&
+               each.is_full();
     });
 }
 

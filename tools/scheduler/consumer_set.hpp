@@ -15,7 +15,7 @@ namespace taskwire::tools::scheduling {
 /// deliver another task; if there is no room for that, the consumer is cancelled just before the
 /// acknowledgement. At that moment its prefetch is used up, so no delivery can cross the cancel,
 /// and a single active consumer has finished its task.
-/// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
+/// *Lifetimes*: what it gets by reference is borrowed. *Thread safety*: none.
 class consumer_set {
   public:
     consumer_set(const scheduler_options& options, action_queue& actions);
@@ -32,7 +32,7 @@ class consumer_set {
     void on_settling(std::size_t consumer);
     void on_settlements_sent();
     /// The broker has taken a delivery back.
-    void on_claim_lost(std::size_t consumer) { --consumers_[consumer].unsettled; }
+    void on_claim_lost(std::size_t consumer);
     void on_unsubscribed(std::size_t consumer) {
         consumers_[consumer].phase = consumer_phase::idle;
     }
@@ -41,7 +41,9 @@ class consumer_set {
     void plan(const capacity& room, bool is_connected);
 
     /// True if the broker would deliver the queue's next task to one of these consumers.
-    bool is_listening(std::size_t queue) const;
+    bool is_listening(std::size_t queue) const { return credit(queue) > 0; }
+    /// How many more tasks the broker may deliver to them.
+    std::size_t credit(std::size_t queue) const;
     /// True if the consumer will not be cancelled now, whatever happens to its tasks.
     bool must_stay(std::size_t consumer, const capacity& room) const;
     /// True if no task is on its way, except to consumers that must stay.
@@ -62,8 +64,9 @@ class consumer_set {
         consumer_phase phase = consumer_phase::idle;
         std::size_t prefetch = 1;
         std::size_t unsettled = 0;
-        std::size_t settling = 0;        // acknowledgements that are decided but not yet sent
-        bool expects_deliveries = false; // see queue_access
+        std::size_t settling = 0; // acknowledgements that are decided but not yet sent
+        /// Tasks are likely to be on their way, so even a drain waits for them before it cancels.
+        bool expects_deliveries = false;
 
         std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
         bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
@@ -80,6 +83,7 @@ class consumer_set {
     bool is_usable(std::size_t consumer) const;
     void cancel(std::size_t consumer, const capacity& room);
 
+    const scheduler_options& options_;
     action_queue& actions_;
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;

@@ -20,7 +20,7 @@ bool scheduler::dispatch(bool has_planned) {
 
 /// The oldest task that may start; with --strict, that of the first queue that has one.
 task* scheduler::next_to_start(bool has_planned) {
-    if (slots_.free_count() == 0)
+    if (!has_free_slot())
         return nullptr;
     if (task* const suspect = find_suspect()) {
         const bool is_alone = !has_tasks_in_progress() && !is_handing_back() && has_planned &&
@@ -80,7 +80,7 @@ void scheduler::start(task& first) {
     expects_suspects_ = suspects_.contains(first.number);
     rate_.on_start(size, now_);
     shared_.on_start(now_);
-    poller_.on_start(queue, options_.rate.interval * size, now_);
+    poller_.on_start(queue, options_.rate.interval * size);
     if (options_.retries.is_worn_out(first.crashes.count)) {
         first.is_counted = true;
         enter(first, state::running{slot});
@@ -142,7 +142,8 @@ time_point scheduler::batch_due_at(const task& first) const {
     const time_point since = std::get<state::waiting>(first.state).since;
     const bool is_fetched = !first.claim || !first.claim->from.consumer;
     const bool has_waited =
-        (is_fetched && queues_[first.queue()].access.consumer_count == 0) || !may_share_run(first);
+        (is_fetched && consumers_of(queues_[first.queue()].access).count == 0) ||
+        !may_share_run(first);
     return has_waited ? since : since + room_.batch_wait;
 }
 
@@ -151,14 +152,15 @@ std::uint64_t scheduler::task_limit() const {
                                    : unlimited;
 }
 
-/// See queue_access::needs_turns. A fetched task was taken for a slot, so it has had its turn.
+/// See needs_turns(). A fetched task was taken for a slot, so it has had its turn.
 bool scheduler::needs_turn(std::size_t queue) const {
     const queue_state& of = queues_[queue];
-    if (!of.access.needs_turns || of.waiting.empty() || drain_.is_on || !is_connected_)
+    if (of.waiting.empty() || !needs_turns(options_, of.access) || drain_.is_on || !is_connected_)
         return false;
     const std::optional<claim>& by = tasks_.at(of.waiting.front()).claim;
     return by && by->from.consumer &&
-           (!of.access.is_polled || of.waiting.size() + of.delayed_count == 1);
+           (!std::holds_alternative<fetching>(of.access) ||
+            of.waiting.size() + of.delayed_count == 1);
 }
 
 // --- tasks that cannot stay
@@ -213,26 +215,6 @@ void scheduler::hand_back_surplus() {
         give_up(tasks_.at(each));
     if (!surplus.empty())
         measure_room();
-}
-
-/// Idle consumers can bring more tasks at once than there are slots. Such a task keeps its place by
-/// waiting here, until other workers take the tasks behind it. It is then requeued, if it can
-/// afford the delivery count. Once its queue is empty it has no place to lose, so a copy will do.
-void scheduler::hand_back_unasked(std::size_t queue, std::uint64_t ready) {
-    const queue_state& of = queues_[queue];
-    if (!of.access.subscribes_when_idle || !needs_turn(queue) || slots_.free_count() > 0)
-        return;
-    task& first = tasks_.at(of.waiting.front());
-    auto& wait = std::get<state::waiting>(first.state);
-    wait.ready_max = std::max(wait.ready_max, ready);
-    if (first.is_counted || consumers_.is_cancelling() ||
-        now_ < wait.since + consumer_policy::short_run)
-        return;
-    if (ready == 0 && !outbox_.is_forbidden())
-        hand_back(first, {}, false);
-    else if (ready < wait.ready_max && of.is_quorum && !first.may_have_crashed() &&
-             !options_.retries.is_worn_out(2))
-        on_returned(first, false);
 }
 
 } // namespace taskwire::tools::scheduling

@@ -15,6 +15,8 @@ constexpr std::size_t chained_window = 256;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{16} << 20U;
 /// What a message in flight takes besides its body, roughly.
 constexpr std::size_t message_overhead = 4096;
+/// How long a task may await its confirms without a slot.
+constexpr std::chrono::milliseconds unconfirmed_time_max{200};
 
 } // namespace
 
@@ -31,6 +33,8 @@ void scheduler::complete(task& which, task_end end, run_result result,
         leave_slot(which);
         attempt.slot.reset();
     }
+    if (!attempt.slot)
+        attempt.stalls_at = now_ + unconfirmed_time_max;
     enter(which, std::move(attempt));
     const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
     publish(which, std::move(copies), is_hurried ? deadlines_after_stop() : outbox::deadlines{});
@@ -43,22 +47,30 @@ bool scheduler::may_leave_slot(const task& which, const state::completing& attem
     return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
            output->next_tasks.size() <= chained_window && which.number > last_redelivery_ &&
            unconfirmed_.bytes + attempt.bytes <= unconfirmed_bytes_max &&
-           !queues_[which.queue()].access.is_single_active;
+           !is_single_active(queues_[which.queue()].access);
+}
+
+/// A task whose results are refused or held up occupies a slot again. Otherwise the worker would
+/// run all prefetched tasks, and a stop would repeat them.
+void scheduler::stall(task& which) {
+    auto* const attempt = std::get_if<state::completing>(&which.state);
+    if (attempt == nullptr || std::exchange(attempt->stalls_at, never) == never)
+        return;
+    attempt->is_stalled = true;
+    ++unconfirmed_.stalled_count;
 }
 
 outbox::deadlines scheduler::deadlines_after_stop() const {
     return {now_ + stop_grace, now_ + stop_grace, stop_grace};
 }
 
-/// As a copy at the end of the queue, because a requeue can count as a failed delivery. Unless it
-/// `is_urgent`, the copy waits out a broker alarm.
-void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for,
-                          bool is_urgent) {
+/// As a copy at the end of the queue, because a requeue can count as a failed delivery.
+void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for) {
     if (which.facts.is_again && !ran_for) // the copy must show that the task may have run
         ran_for.emplace(0);
     enter(which, state::returning{});
     publish(which, {{.to = destination::work_queue, .ran_for = ran_for}},
-            {now_, is_urgent ? now_ + hand_back_time_max : never});
+            {now_, now_ + hand_back_time_max});
 }
 
 void scheduler::give_up(task& which) {
@@ -69,6 +81,8 @@ void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::dea
     const std::optional<delay_note>& note = which.facts.delay.note;
     for (outgoing& each : messages) {
         each.lost_runs = which.crashes.count;
+        if (each.to != destination::next_queue)
+            each.address = each.result ? which.facts.reply_address : which.queue();
         if (note && !each.delay && each.to != destination::failed_queue)
             each.delay = note->after(each.retry_queue);
     }
@@ -80,6 +94,8 @@ void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::dea
 
 void scheduler::on_published(std::uint64_t number, publish_result result, time_point now) {
     now_ = now;
+    if (result != publish_result::confirmed && outbox_.awaits(number))
+        stall(tasks_.at(outbox_.task_of(number)));
     for (const outbox::result& each : outbox_.on_published(number, result, now))
         on_outbox_result(each);
     update();

@@ -55,7 +55,8 @@ void scheduler::fetch_redeliveries() {
             return each.queue() == queue && each.is_active() && !each.is_held_by_broker() &&
                    !each.abandoned_as;
         };
-        if (std::ranges::none_of(tasks_, lacks_claim) && !history_.finished().has_any(queue, now_))
+        const bool awaits_finished = !drain_.is_on && history_.finished().has_any(queue, now_);
+        if (std::ranges::none_of(tasks_, lacks_claim) && !awaits_finished)
             search.stop();
         else if (poller_.fetch_without_room(queue, now_))
             search.set_fetching(true);
@@ -138,8 +139,6 @@ void scheduler::begin_drain(bool runs_held_tasks) {
     actions_.push(action::drain{});
     for (const delivery_number each : find(&task::is<state::postponing>))
         outbox_.shorten(each, {now_, now_ + stop_grace});
-    for (const delivery_number each : find(&task::is<state::returning>))
-        outbox_.shorten(each, {now_, now_ + hand_back_time_max});
 }
 
 void scheduler::stop(time_point now) {

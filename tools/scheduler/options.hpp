@@ -21,8 +21,8 @@ struct poll_intervals {
     /// For a queue that claims to be empty. A probe also keeps the queue from expiring. It needs
     /// the control connection, which should be closed for most of the time.
     std::chrono::milliseconds probe{30'000};
-    /// A queue that has been empty for this long gets a consumer instead; see consumer_policy.
-    std::chrono::milliseconds subscribe_after{2'000};
+    /// A fetch for a spare slot waits briefly at an empty queue, in case that is federated.
+    std::chrono::milliseconds federation{10'000};
 };
 
 /// What to do when a run is about to outlast the broker's consumer timeout.

@@ -1,6 +1,7 @@
 #include <scheduler/poller.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
@@ -15,53 +16,54 @@ time_point next_probe_at(time_point now, std::chrono::milliseconds interval) {
     return time_point(interval * ((now.time_since_epoch() + interval * 3 / 2) / interval));
 }
 
+void postpone(time_point& timer, std::chrono::milliseconds interval, time_point now) {
+    if (timer != never)
+        timer = next_probe_at(now, interval);
+}
+
 } // namespace
 
 poller::poller(const scheduler_options& options, const consumer_set& consumers,
                action_queue& actions)
-    : intervals_(options.polling),
-      is_strict_(options.is_strict),
-      polls_without_room_(options.fetches_on_demand()),
+    : options_(options),
       consumers_(consumers),
       actions_(actions),
       selector_(options),
-      policy_(options, actions),
       sources_(options.queue_count()),
       slots_(options.queue_count()),
       running_(options.queue_count()),
-      idle_pause_(idle_pause_min, intervals_.idle) {}
+      idle_pause_(idle_pause_min, options_.polling.idle) {}
 
-void poller::set_access(std::size_t queue, const queue_access& access, time_point now) {
+void poller::set_access(std::size_t queue, const queue_access& access, const queue_traits& traits,
+                        time_point now) {
     source& of = sources_[queue];
     of.access = access;
+    of.uses = choose_consumer_uses(options_, access, traits);
     of.ready.reset();
-    of.probe_at = access.is_polled && access.consumer_count == 0
-                      ? next_probe_at(now, intervals_.probe)
+    of.probe_at = of.is_polled() && consumers_of(access).count == 0
+                      ? next_probe_at(now, options_.polling.probe)
                       : never;
+    // The first try comes early, for a worker with --exit-when-idle.
+    of.federation_at = of.uses.federation ? now + options_.polling.federation / 5 : never;
     counts_expire_at_ = idle_poll_at_ = now;
 }
 
 void poller::on_connected(bool has_unlimited_timeout, time_point now) {
     has_unlimited_timeout_ = has_unlimited_timeout;
     counts_expire_at_ = now;
-    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        source& of = sources_[queue];
-        if (of.access.needs_turns &&
-            (of.access.keeps_consumer || (is_strict_ && consumers_.is_listening(queue))))
-            of.delivery_due_at = now + first_delivery_wait;
-    }
+    for (source& each : sources_)
+        if (needs_turns(options_, each.access))
+            each.delivery_due_at = now + first_delivery_wait;
 }
 
-void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time, time_point now) {
+void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time) {
     slots_[queue].granted = saturating_sub(slots_[queue].granted, 1);
     selector_.charge(queue, rate_time);
-    if (follows_backlog(queue, now))
-        poll(queue, now);
 }
 
 void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now) {
-    policy_.on_run_ended(queue, run_time);
-    if (is_strict_ && sources_.front().ready == 0U) // the slot must not pass over a newer task
+    if (options_.is_strict &&
+        sources_.front().ready == 0U) // the slot must not pass over a newer task
         counts_expire_at_ = now;
     if (run_time < queue_selector::run_time_min)
         selector_.charge(queue, queue_selector::run_time_min - run_time);
@@ -69,28 +71,20 @@ void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_p
 
 // --- answers
 
-void poller::set_ready(source& of, std::uint64_t ready, time_point now) {
+void poller::set_ready(source& of, std::uint64_t ready, time_point now) const {
     of.ready = ready;
     of.ready_since = ready == 0 ? never : std::min(of.ready_since, now);
-}
-
-void poller::postpone_probe(source& of, time_point now) const {
-    if (of.probe_at != never)
-        of.probe_at = next_probe_at(now, intervals_.probe);
+    if (ready > 0)
+        postpone(of.federation_at, options_.polling.federation, now);
 }
 
 void poller::on_delivery(const origin& from, time_point now) {
     source& of = sources_[from.queue];
     idle_pause_.reset();
-    policy_.on_delivery(from);
     if (from.consumer) { // more tasks may be right behind it
         of.delivery_due_at = {};
-        if (of.access.is_polled)
+        if (of.is_polled())
             counts_expire_at_ = idle_poll_at_ = now;
-        if (of.access.subscribes_when_idle) { // a backlog ends the consumer, with or without room
-            of.ready.reset();
-            polled_at_ = {};
-        }
         return;
     }
     idle_poll_at_ = now + idle_pause_min;
@@ -101,13 +95,14 @@ void poller::on_delivery(const origin& from, time_point now) {
 
 void poller::on_settling(const origin& from, time_point now) {
     source& of = sources_[from.queue];
-    if (from.consumer && of.access.keeps_consumer && of.access.needs_turns)
+    if (from.consumer && needs_turns(options_, of.access))
         of.delivery_due_at = now + delivery_wait;
 }
 
 time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
                              time_point now) {
     source& of = sources_[queue];
+    assert(of.poll.is_in_flight());
     const time_point sent_at = std::exchange(of.poll, {}).sent_at;
     const auto round_trip = now - sent_at;
     of.is_slow = round_trip > slow_answer;
@@ -115,10 +110,10 @@ time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts
     counts_expire_at_ =
         std::max(counts_expire_at_, now + std::max<time_point::duration>(lifetime, count_lifetime));
     set_ready(of, counts ? counts->ready : 0, now);
-    if (counts)
-        policy_.on_count(queue, counts->ready, now);
-    if (counts && !may_lack_leader(*counts))
-        postpone_probe(of, now);
+    if (counts && !may_lack_leader(*counts)) {
+        of.leader_seen_at = sent_at;
+        postpone(of.probe_at, options_.polling.probe, now);
+    }
     return sent_at;
 }
 
@@ -126,7 +121,12 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
                               time_point now) {
     source& of = sources_[asked.queue];
     const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
-    postpone_probe(of, now);
+    assert(answered.is_in_flight() && answered.tasks_left <= asked.count);
+    postpone(of.probe_at, options_.polling.probe, now);
+    if (asked.is_probe && ready)
+        of.leader_seen_at = now;
+    else
+        postpone(of.federation_at, options_.polling.federation, now);
     if (ready)
         set_ready(of, *ready, now);
     else if (!asked.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe
@@ -142,7 +142,6 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
 
 void poller::plan(const capacity& room, time_point now) {
     account(room, now);
-    bool needs_counts = room.awaits_backlog; // even without room
     std::uint64_t reserved = 0;
     std::uint64_t task_limit = room.task_limit;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
@@ -154,10 +153,11 @@ void poller::plan(const capacity& room, time_point now) {
         if (consumers_.is_listening(queue))
             set_ready(of, 0, now);
         if (consumers_.is_listening(queue) || own.needs_turn)
-            postpone_probe(of, now);
-        needs_counts |= own.needs_turn && of.access.subscribes_when_idle;
+            postpone(of.probe_at, options_.polling.probe, now);
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
-        const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
+        std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
+        if (std::holds_alternative<standing_consumers>(of.access))
+            taken += consumers_.credit(queue);
         const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
         slots_[queue] = {.occupied = own.running + runs};
         of.gap = saturating_sub(runs * own.batch_size, taken);
@@ -171,34 +171,39 @@ void poller::plan(const capacity& room, time_point now) {
     const bool may_fill =
         task_limit > 0 && reserved <= room.run_limit && std::ranges::any_of(sources_, has_gap);
     if (free_count == 0 && !may_fill) {
-        policy_.on_room(false, now);
-        const auto pause = needs_counts ? intervals_.idle : intervals_.busy;
-        if (polls_without_room_ && actions_.is_due(polled_at_ + pause, now)) {
+        const auto pause = room.awaits_backlog ? options_.polling.idle : options_.polling.busy;
+        if (options_.fetches_on_demand() && actions_.is_due(polled_at_ + pause, now)) {
             poll_all(now);
             actions_.wake_at(now + pause);
         }
         return;
     }
-    const bool has_demand = measure_demand(room, task_limit, now);
-    std::uint64_t wanted = 0;
-    for (const slot_request& each : slots_)
-        wanted += each.wanted;
-    policy_.on_room(free_count > wanted, now);
-    if (!has_fresh_counts(has_demand, now))
+    refresh_counts(measure_demand(room, task_limit, now), now);
+    if (awaits_poll(now))
         return;
     const std::uint64_t probe_count = send_probes(room, std::min(free_count, task_limit), now);
     free_count -= probe_count;
     if (free_count > 0)
         selector_.select(slots_, free_count);
-    send_fetches(room, task_limit - probe_count, now);
+    task_limit -= probe_count;
+    send_fetches(room, task_limit, now);
+    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
+        const std::uint64_t granted = slots_[queue].granted;
+        assert(granted <= free_count);
+        free_count -= granted;
+        task_limit =
+            saturating_sub(task_limit, sources_[queue].gap + granted * options_.batch_size);
+    }
+    serve_federation(room, std::min(free_count, task_limit), now);
 }
 
 bool poller::fetch_without_room(std::size_t queue, time_point now) {
     const source& of = sources_[queue];
-    if (!may_poll(queue) || of.fetch.is_in_flight() || of.probe.is_in_flight())
+    if (std::holds_alternative<std::monostate>(of.access) || is_single_active(of.access) ||
+        consumers_.is_listening(queue) || of.fetch.is_in_flight() || of.probe.is_in_flight())
         return false;
-    if (actions_.is_due(polled_at_ + patience, now))
-        poll_all(now);
+    if (actions_.is_due(of.polled_at + patience, now))
+        poll(queue, now);
     if (of.poll.is_in_flight() || of.ready.value_or(0) == 0)
         return false;
     send_fetch(queue, 1, now);
@@ -214,11 +219,7 @@ void poller::account(const capacity& room, time_point now) {
 }
 
 bool poller::may_poll(std::size_t queue) const {
-    return sources_[queue].access.is_polled && !consumers_.is_listening(queue);
-}
-
-bool poller::follows_backlog(std::size_t queue, time_point now) const {
-    return sources_[queue].access.subscribes_to_backlog && policy_.has_backlog(queue, now);
+    return sources_[queue].is_polled() && !consumers_.is_listening(queue);
 }
 
 /// Finds out how many further slots each queue could use. Returns true if a task is to start.
@@ -252,10 +253,9 @@ bool poller::measure_demand(const capacity& room, std::uint64_t task_limit, time
     return has_demand;
 }
 
-/// If not, it polls when that is due.
-bool poller::has_fresh_counts(bool has_demand, time_point now) {
+void poller::refresh_counts(bool has_demand, time_point now) {
     if (awaits_poll(now))
-        return false;
+        return;
     if (has_demand ? now >= counts_expire_at_ : now >= idle_poll_at_) {
         poll_all(now);
         idle_poll_at_ = now + idle_pause_.next();
@@ -266,7 +266,6 @@ bool poller::has_fresh_counts(bool has_demand, time_point now) {
         if (may_poll(queue) && !has_demand)
             actions_.wake_at(idle_poll_at_);
     }
-    return !awaits_poll(now);
 }
 
 void poller::poll_all(time_point now) {
@@ -280,6 +279,7 @@ void poller::poll(std::size_t queue, time_point now) {
     source& of = sources_[queue];
     if (of.poll.is_in_flight() || of.fetch.is_in_flight())
         return;
+    of.polled_at = now;
     send(of.poll, 0, now);
     actions_.push(action::poll{queue});
 }
@@ -289,21 +289,46 @@ bool poller::awaits_poll(time_point now) const {
         sources_, [now](const source& each) { return each.poll.is_awaited(now) && !each.is_slow; });
 }
 
+/// True if the queue claims to be empty, and a task that came all the same could start.
+bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
+    const source& of = sources_[queue];
+    const queue_capacity& own = room.queues[queue];
+    return own.run_limit > slots_[queue].occupied - own.running && may_poll(queue) &&
+           of.ready == 0U && !of.probe.is_in_flight() && !of.fetch.is_in_flight();
+}
+
 /// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
 std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
     std::uint64_t count = 0;
     for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
         source& of = sources_[queue];
-        const queue_capacity& own = room.queues[queue];
-        const bool has_room = own.run_limit > slots_[queue].occupied - own.running;
-        if (has_room && may_poll(queue) && of.ready == 0U && !of.probe.is_in_flight() &&
-            now >= of.probe_at) {
+        if (now >= of.probe_at && may_try_empty(room, queue)) {
             send(of.probe, 1, now);
             actions_.push(action::fetch{.queue = queue, .is_probe = true});
             ++count;
         }
     }
     return count;
+}
+
+/// A fetch without a leader would cost the main connection, so a probe comes first. The probes of
+/// all queues precede the fetches, which keeps their connection open only briefly.
+void poller::serve_federation(const capacity& room, std::uint64_t spare_count, time_point now) {
+    std::vector<std::size_t> due;
+    for (std::size_t queue = 0; queue < sources_.size() && spare_count > 0; ++queue) {
+        source& of = sources_[queue];
+        if (now < of.federation_at || of.poll.is_in_flight() || !may_try_empty(room, queue))
+            continue;
+        if (now < of.leader_seen_at + leader_lifetime)
+            due.push_back(queue);
+        else
+            of.probe_at = now;
+    }
+    spare_count -= send_probes(room, spare_count, now);
+    for (std::size_t next = 0; next < due.size() && next < spare_count; ++next) {
+        send(sources_[due[next]].fetch, 1, now);
+        actions_.push(action::fetch{.queue = due[next], .uses_consumer = true});
+    }
 }
 
 void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_point now) {
@@ -325,7 +350,7 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
             of.fetch.is_in_flight() || of.poll.is_in_flight() || of.probe.is_awaited(now);
         if (wanted > 0 && !is_asking)
             send_fetch(queue, wanted, now);
-        awaits_higher_task = is_strict_ && (wanted > 0 || of.fetch.is_awaited(now));
+        awaits_higher_task = options_.is_strict && (wanted > 0 || of.fetch.is_awaited(now));
     }
 }
 
@@ -334,16 +359,16 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
     source& of = sources_[queue];
     const std::uint64_t bulk = std::min(wanted, of.ready.value_or(0) / 2);
-    const bool extends_timeout =
-        has_unlimited_timeout_ && of.access.has_consumer_timeout && policy_.may_run_long(queue);
-    const bool is_bulk = bulk >= (extends_timeout ? 2 : bulk_size_min) && now >= of.bulk_allowed_at;
-    const bool uses_consumer = of.access.allows_temporary_consumer && (is_bulk || extends_timeout);
-    send(of.fetch, uses_consumer && is_bulk ? bulk : 1, now);
+    const bool extends_timeout = has_unlimited_timeout_ && of.uses.timeout;
+    const bool is_bulk =
+        of.uses.bulk && bulk >= (extends_timeout ? 2 : bulk_size_min) && now >= of.bulk_allowed_at;
+    send(of.fetch, is_bulk ? bulk : 1, now);
     actions_.push(action::fetch{
-        .queue = queue, .count = of.fetch.tasks_left, .uses_consumer = uses_consumer});
+        .queue = queue, .count = of.fetch.tasks_left, .uses_consumer = is_bulk || extends_timeout});
 }
 
 void poller::send(request& which, std::uint64_t task_count, time_point now) {
+    assert(!which.is_in_flight());
     which = {now, now + patience, task_count};
     actions_.wake_at(which.overdue_at);
 }
@@ -367,8 +392,7 @@ std::uint64_t poller::backlog(std::size_t queue, time_point now) const {
 bool poller::is_filling(std::size_t queue, time_point now) const {
     const source& of = sources_[queue];
     return of.fetch.is_awaited(now) || of.poll.is_awaited(now) || of.probe.is_awaited(now) ||
-           (of.access.is_polled && awaits_poll(now)) ||
-           (follows_backlog(queue, now) && consumers_.is_listening(queue));
+           (of.is_polled() && awaits_poll(now));
 }
 
 bool poller::is_fetching(time_point now) const {

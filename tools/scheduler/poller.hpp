@@ -2,7 +2,6 @@
 
 #include <scheduler/action_queue.hpp>
 #include <scheduler/capacity.hpp>
-#include <scheduler/consumer_policy.hpp>
 #include <scheduler/consumer_set.hpp>
 #include <scheduler/queue_selector.hpp>
 #include <task_format/queue_counts.hpp>
@@ -29,19 +28,22 @@ class poller {
     static constexpr std::chrono::seconds patience{1};
     /// If a queue's last answer took longer, the other queues do not wait for its next one.
     static constexpr std::chrono::milliseconds slow_answer{200};
-    /// After an acknowledgement, a permanent consumer has this long to bring its queue's next task.
+    /// After an acknowledgement, a pinned consumer has this long to bring its queue's next task.
     static constexpr std::chrono::milliseconds delivery_wait{100};
     /// The same for its first task on a connection.
     static constexpr std::chrono::milliseconds first_delivery_wait{250};
     static constexpr std::uint64_t bulk_size_min = 8;
+    /// A queue that has shown a leader is fetched from for this long, even if it is empty.
+    static constexpr std::chrono::seconds leader_lifetime{2};
 
     poller(const scheduler_options& options, const consumer_set& consumers, action_queue& actions);
 
-    void set_access(std::size_t queue, const queue_access& access, time_point now);
+    void set_access(std::size_t queue, const queue_access& access, const queue_traits& traits,
+                    time_point now);
     void on_connected(bool has_unlimited_timeout, time_point now);
 
     /// `rate_time`: the part of the rate limit that the run uses up. It counts like slot time.
-    void on_start(std::size_t queue, std::chrono::nanoseconds rate_time, time_point now);
+    void on_start(std::size_t queue, std::chrono::nanoseconds rate_time);
     void on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now);
     void on_delivery(const origin& from, time_point now);
     void on_settling(const origin& from, time_point now);
@@ -51,15 +53,12 @@ class poller {
     time_point on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                           time_point now);
 
-    /// Fetches one task if a recent poll has shown any, and then returns true.
+    /// Fetches one task if a recent poll has shown any, and then returns true. The queue need not
+    /// be one that is otherwise polled.
     bool fetch_without_room(std::size_t queue, time_point now);
     /// Polls and fetches, as far as the room allows.
     void plan(const capacity& room, time_point now);
 
-    /// How the queue's consumers should be set up now.
-    queue_access current_access(std::size_t queue, time_point now) const {
-        return policy_.adjust(queue, sources_[queue].access, now);
-    }
     /// Tasks that are being fetched.
     std::uint64_t incoming(std::size_t queue, time_point now) const;
     /// Tasks that it would fetch if it had room. A probe that is due counts as one.
@@ -84,42 +83,45 @@ class poller {
     };
     struct source {
         queue_access access = {};
+        consumer_uses uses = {};
         std::optional<std::uint64_t> ready = {}; // empty until a poll has told
         time_point ready_since = never;
+        time_point polled_at = {};
         request poll = {};
         request fetch = {};
         request probe = {};
         bool is_slow = false;
         time_point probe_at = never;
+        time_point federation_at = never; // see poll_intervals
+        time_point leader_seen_at = time_point::min();
         time_point bulk_allowed_at = {};
         time_point delivery_due_at = {}; // see delivery_wait
         std::uint64_t takeable = 0;      // ready tasks that are worth fetching now
         std::uint64_t gap = 0;           // in the batch that the worker already holds
+
+        bool is_polled() const { return std::holds_alternative<fetching>(access); }
     };
 
-    static void set_ready(source& of, std::uint64_t ready, time_point now);
-    void postpone_probe(source& of, time_point now) const;
+    void set_ready(source& of, std::uint64_t ready, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
-    bool follows_backlog(std::size_t queue, time_point now) const;
     bool measure_demand(const capacity& room, std::uint64_t task_limit, time_point now);
-    bool has_fresh_counts(bool has_demand, time_point now);
+    void refresh_counts(bool has_demand, time_point now);
     void poll_all(time_point now);
     void poll(std::size_t queue, time_point now);
     bool awaits_poll(time_point now) const;
+    bool may_try_empty(const capacity& room, std::size_t queue) const;
     std::uint64_t send_probes(const capacity& room, std::uint64_t free_count, time_point now);
+    void serve_federation(const capacity& room, std::uint64_t spare_count, time_point now);
     void send_fetches(const capacity& room, std::uint64_t task_limit, time_point now);
     void send_fetch(std::size_t queue, std::uint64_t wanted, time_point now);
     void send(request& which, std::uint64_t task_count, time_point now);
 
-    poll_intervals intervals_;
-    bool is_strict_;
-    bool polls_without_room_;
+    const scheduler_options& options_;
     bool has_unlimited_timeout_ = false;
     const consumer_set& consumers_;
     action_queue& actions_;
     queue_selector selector_;
-    consumer_policy policy_;
     std::vector<source> sources_;
     std::vector<slot_request> slots_;    // by queue
     std::vector<std::uint64_t> running_; // by queue, at the last plan

@@ -8,10 +8,11 @@
 
 namespace taskwire::tools::scheduling {
 
-/// When to fetch from a queue without a permit, to get back the tasks that were running or had just
-/// finished when the connection was lost. They need only an acknowledgement, and the next holder of
-/// a permit would run them again. The broker puts them at the head of the queue. Any other task
-/// that such a fetch brings is handed back and loses its place, so the search allows few misses.
+/// When to fetch from a queue without a permit or during a drain, to get back the tasks that were
+/// running or had just finished when the connection was lost. They need only an acknowledgement,
+/// and the next worker would run them again. The broker puts them at the head of the queue. Any
+/// other task that such a fetch brings is handed back and loses its place, so the search allows few
+/// misses.
 /// *Thread safety*: none.
 class redelivery_search {
   public:

@@ -1,6 +1,7 @@
 #include <scheduler/scheduler.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
@@ -37,9 +38,6 @@ void scheduler::update() {
         // A classic queue of RabbitMQ 3.10 crashes if it has a backlog and gets a message right
         // after its single active consumer is cancelled. So tasks are handed back before that.
         if (!drain_.is_on || returning_count_ == 0 || !consumers_.may_hand_over()) {
-            for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-                if (queues_[queue].access.is_polled)
-                    consumers_.set_access(queue, poller_.current_access(queue, now_));
             consumers_.plan(room_, is_connected_);
             if (!awaits_quiet() && (drain_.is_on || !acks_.is_gathering(now_)))
                 send_settlements();
@@ -47,8 +45,10 @@ void scheduler::update() {
         if (is_connected_)
             poller_.plan(room_, now_);
     } while (dispatch(true));
-    if (is_connected_ && !options_.shared_limits.empty())
+    if (is_connected_ && (drain_.is_on || !options_.shared_limits.empty()))
         fetch_redeliveries();
+    assert(unconfirmed_.stalled_count <= unconfirmed_.count);
+    assert(returning_count_ + unconfirmed_.count + slots_.busy_count() <= tasks_.size());
 }
 
 /// A consumer with credit is cancelled safely only once its deliveries have stopped. So until then
@@ -110,7 +110,7 @@ void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_p
     queues_[queue].access = choose_access(options_, queue, traits);
     queues_[queue].is_quorum = traits.is_quorum;
     consumers_.set_access(queue, queues_[queue].access);
-    poller_.set_access(queue, queues_[queue].access, now);
+    poller_.set_access(queue, queues_[queue].access, traits, now);
     update();
 }
 
@@ -118,7 +118,7 @@ void scheduler::close_queue(std::size_t queue, time_point now) {
     now_ = now;
     queues_[queue].access = {};
     consumers_.set_access(queue, {});
-    poller_.set_access(queue, {}, now);
+    poller_.set_access(queue, {}, {}, now);
     update();
 }
 
@@ -167,10 +167,8 @@ void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& 
                           time_point now) {
     now_ = now;
     const time_point asked_at = poller_.on_polled(queue, counts, now);
-    if (counts) {
+    if (counts)
         history_.on_answer(queue, asked_at);
-        hand_back_unasked(queue, counts->ready);
-    }
     update();
 }
 
@@ -214,6 +212,8 @@ void scheduler::on_timer(task& of, timer_name name) {
         return run(std::get<state::restarting>(of.state).slot, of);
     case timer_name::signal_grace:
         return fail(of, std::get<state::signalled>(of.state).result);
+    case timer_name::stall:
+        return stall(of);
     case timer_name::ack_deadline:
         if (of.claim)
             on_ack_deadline(of, *of.claim);
@@ -233,19 +233,20 @@ void scheduler::enter(task& which, task_state next) {
     returning_count_ += which.is<state::returning>() ? 1 : 0;
     if (const auto* done = std::get_if<state::completing>(&which.state);
         done != nullptr && !done->slot)
-        unconfirmed_ = {unconfirmed_.count + 1, unconfirmed_.bytes + done->bytes};
+        unconfirmed_.add(*done);
     actions_.wake_at(next_timer(which).at);
 }
 
 void scheduler::leave_state(const task& which) {
     queue_state& of = queues_[which.queue()];
+    assert(which.is<state::waiting>() == std::ranges::binary_search(of.waiting, which.number));
     if (which.is<state::waiting>())
         of.waiting.erase(std::ranges::lower_bound(of.waiting, which.number));
     of.delayed_count -= which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
     returning_count_ -= which.is<state::returning>() ? 1 : 0;
     if (const auto* done = std::get_if<state::completing>(&which.state);
         done != nullptr && !done->slot)
-        unconfirmed_ = {unconfirmed_.count - 1, unconfirmed_.bytes - done->bytes};
+        unconfirmed_.remove(*done);
 }
 
 void scheduler::remove(task& which) {
@@ -288,7 +289,7 @@ bool scheduler::expects_tasks() const {
 }
 
 bool scheduler::awaits_task(std::size_t queue) const {
-    return !drain_.is_on && slots_.free_count() > 0 && queues_[queue].waiting.empty() &&
+    return !drain_.is_on && has_free_slot() && queues_[queue].waiting.empty() &&
            consumers_.is_listening(queue);
 }
 
@@ -298,7 +299,7 @@ bool scheduler::is_stuck() const {
     std::size_t delayed_count = 0; // they have no slot, but fill the prefetch
     for (const queue_state& each : queues_)
         delayed_count += each.delayed_count;
-    return slots_.free_count() == 0 ||
+    return !has_free_slot() ||
            slots_.busy_count() * options_.batch_size + delayed_count + unconfirmed_.count >=
                options_.prefetch ||
            (has_tasks_in_progress() && !suspects_.empty());

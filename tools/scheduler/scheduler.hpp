@@ -163,11 +163,6 @@ class scheduler {
         bool awaits_pause_check = false;
         redelivery_search search = {};
     };
-    /// The tasks that have left their slots, and await the confirms of their results.
-    struct unconfirmed_tasks {
-        std::size_t count = 0;
-        std::size_t bytes = 0;
-    };
     struct drain_state {
         bool is_on = false;
         bool returns_held_tasks = false;
@@ -203,6 +198,7 @@ class scheduler {
 
     // dispatch.cpp: from the waiting state to a run
     bool dispatch(bool has_planned);
+    bool has_free_slot() const { return slots_.free_count() > unconfirmed_.stalled_count; }
     task* next_to_start(bool has_planned);
     bool may_start(const task& first, bool has_planned);
     void start(task& first);
@@ -216,7 +212,6 @@ class scheduler {
     task* find_suspect();
     bool is_surplus(const task& which) const;
     void hand_back_surplus();
-    void hand_back_unasked(std::size_t queue, std::uint64_t ready);
 
     // results.cpp: from the end of a run to an outcome
     void on_run_ended(std::size_t slot, const run_result& result);
@@ -232,9 +227,9 @@ class scheduler {
     // endings.cpp: from an outcome to the acknowledgement
     void complete(task& which, task_end end, run_result result, std::vector<outgoing> copies);
     bool may_leave_slot(const task& which, const state::completing& attempt) const;
+    void stall(task& which);
     outbox::deadlines deadlines_after_stop() const;
-    void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for,
-                   bool is_urgent = true);
+    void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for);
     void give_up(task& which);
     void publish(task& which, std::vector<outgoing> messages, outbox::deadlines until);
     void on_outbox_result(const outbox::result& result);

@@ -2,6 +2,7 @@
 
 #include <scheduler/types.hpp>
 
+#include <cassert>
 #include <chrono>
 #include <cstddef>
 #include <functional>
@@ -29,6 +30,7 @@ class slots {
 
     /// Returns the lowest free slot; there must be one.
     std::size_t take(std::size_t queue, std::size_t task_count) {
+        assert(!free_.empty() && task_count > 0);
         const std::size_t number = free_.top();
         free_.pop();
         all_[number].queue = queue;
@@ -39,6 +41,7 @@ class slots {
     }
     /// One task leaves the slot. Returns true if that has freed it.
     bool leave(std::size_t number) {
+        assert(all_[number].task_count > 0);
         if (--all_[number].task_count > 0)
             return false;
         --by_queue_[all_[number].queue];

@@ -13,6 +13,8 @@ timer timer_of_state(const task_state& current) {
         return {timer_name::restart, restarting->at};
     if (const auto* signalled = std::get_if<state::signalled>(&current))
         return {timer_name::signal_grace, signalled->at};
+    if (const auto* completing = std::get_if<state::completing>(&current))
+        return {timer_name::stall, completing->stalls_at};
     return {};
 }
 

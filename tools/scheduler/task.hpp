@@ -4,6 +4,7 @@
 #include <scheduler/task_event.hpp>
 #include <scheduler/task_facts.hpp>
 
+#include <cassert>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -36,7 +37,6 @@ struct postponing {
 /// For a slot, or for its batch to fill.
 struct waiting {
     time_point since = {};
-    std::uint64_t ready_max = 0; // of its queue since then; see scheduler::hand_back_unasked
 };
 struct running {
     std::size_t slot = 0;
@@ -62,7 +62,9 @@ struct completing {
     bool sends_results = false;    // the copy is confirmed, or there is none
     std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
     bool has_replied = false;
-    std::size_t bytes = 0; // the memory that its results take
+    std::size_t bytes = 0;        // the memory that its results take
+    time_point stalls_at = never; // see scheduler::stall
+    bool is_stalled = false;
 };
 /// It is being handed back to its queue.
 struct returning {};
@@ -72,6 +74,25 @@ struct returning {};
 using task_state =
     std::variant<state::delayed, state::postponing, state::waiting, state::running,
                  state::restarting, state::signalled, state::completing, state::returning>;
+
+/// The tasks that have left their slots, and await the confirms of their results.
+struct unconfirmed_tasks {
+    std::size_t count = 0;
+    std::size_t stalled_count = 0;
+    std::size_t bytes = 0;
+
+    void add(const state::completing& attempt) {
+        ++count;
+        stalled_count += attempt.is_stalled ? 1 : 0;
+        bytes += attempt.bytes;
+    }
+    void remove(const state::completing& attempt) {
+        assert(count > 0 && bytes >= attempt.bytes && (stalled_count > 0 || !attempt.is_stalled));
+        --count;
+        stalled_count -= attempt.is_stalled ? 1 : 0;
+        bytes -= attempt.bytes;
+    }
+};
 
 /// The right to acknowledge a task. It ends with the delivery's channel, and a redelivery of the
 /// same task can take its place.
@@ -136,6 +157,7 @@ enum class timer_name {
     delay,        // a delayed task is due, or its copy is tried again
     restart,      // see state::restarting
     signal_grace, // see state::signalled
+    stall,        // see state::completing
     ack_deadline, // see claim::renew_at
 };
 

@@ -21,6 +21,7 @@ struct task_facts {
     delay_left delay = {};
     bool fits_batch = true; // its body can be told from the others
     bool wants_reply = false;
+    std::size_t reply_address = 0; // a hash of reply_to
     /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
     bool extends_timeout = true;
 };

@@ -59,13 +59,10 @@ void driver::execute(const action::cancel& request) {
 }
 
 void driver::execute(const action::poll& request) {
-    const std::vector<const queue_consumer*> own = consumers(request.queue);
-    const bool has_consumer = queues_.size() > 1 && !own.empty() && own.front()->is_open();
-    spawn(fetchers_[request.queue].poll(has_consumer ? own.front()->handle() : consumer{}),
-          [this, request](const auto& counts) {
-              check_fetch_channels();
-              call(&scheduler::on_polled, request.queue, counts);
-          });
+    spawn(fetchers_[request.queue].poll(), [this, request](const auto& counts) {
+        check_fetch_channels();
+        call(&scheduler::on_polled, request.queue, counts);
+    });
 }
 
 void driver::execute(const action::fetch& request) {

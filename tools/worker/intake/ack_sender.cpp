@@ -16,11 +16,11 @@ void ack_sender::settle(const scheduling::action::settle& request) {
         pending_.push_back(std::move(next));
 }
 
-void ack_sender::release(const scheduling::origin& from) {
-    const auto is_released = [&from](const settlement& each) { return each.from == from; };
+void ack_sender::release(std::size_t queue) {
+    const auto is_released = [queue](const settlement& each) { return each.from.queue == queue; };
     std::ranges::copy_if(held_, std::back_inserter(pending_), is_released);
     std::erase_if(held_, is_released);
-    std::erase(held_origins_, from);
+    std::erase_if(held_origins_, [queue](const auto& each) { return each.queue == queue; });
 }
 
 bool ack_sender::has_urgent() const {
@@ -62,7 +62,7 @@ void ack_sender::send(const settlement& last, bool is_multiple,
     };
     const bool needs_reply =
         std::ranges::any_of(covered, &scheduling::action::settle::reports_received);
-    const spec::basic::qos later{.prefetch_count = 1}; // changes nothing, but is answered in order
+    const spec::channel::flow later{.active = true}; // changes nothing, but is answered in order
     if (const auto* const from = std::get_if<consumer>(&last.source)) {
         if (last.request.requeues)
             from->nack(last.id, true, on_sent);

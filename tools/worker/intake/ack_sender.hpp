@@ -28,7 +28,7 @@ class ack_sender {
     void flush();
     /// Until release(), flush() leaves out the acknowledgements of that channel.
     void hold(const scheduling::origin& from) { held_origins_.push_back(from); }
-    void release(const scheduling::origin& from);
+    void release(std::size_t queue);
     /// True if the scheduler waits to hear that one of the pending acknowledgements was sent.
     bool has_urgent() const;
 

@@ -4,7 +4,6 @@
 #include <broker/queues.hpp>
 #include <worker/intake/queue_consumer.hpp>
 
-#include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
 
 #include <chrono>
@@ -15,9 +14,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// A quorum queue settles each result of basic.get separately, and a channel that closes may lose
-/// all but the first 32 settlements of a burst. Source: RabbitMQ, rabbit_fifo_client.erl, settle/3.
-constexpr std::size_t unsettled_get_count_max = 32;
 /// A temporary consumer that gets nothing for this long may have lost its tasks to other workers.
 constexpr std::chrono::milliseconds bulk_silence_max{500};
 /// Workers often compete for a single task, and the loser must not leave its slot idle for long.
@@ -35,13 +31,9 @@ bool names_another_queue(const error& fault, const std::string& own) {
 
 } // namespace
 
-asio::awaitable<std::optional<queue_counts>> fetcher::poll(consumer standing) {
+asio::awaitable<std::optional<queue_counts>> fetcher::poll() {
     try {
-        if (standing && !channel_) {
-            const queue_counts counts = co_await read_queue_counts(standing, queue_.name);
-            co_return counts;
-        }
-        const channel on = co_await usual_channel();
+        const consumer on = co_await usual_channel();
         const queue_counts counts = co_await read_queue_counts(on, queue_.name);
         co_return counts;
     } catch (const error& fault) {
@@ -56,22 +48,20 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
         co_await sink_.await_space();
     if (sink_.is_full())
         co_return ready;
-    // An acknowledgement would give a temporary consumer new credit, so it waits for the cancel.
-    const scheduling::origin temporary = new_origin(request.is_probe);
     try {
-        if (request.uses_consumer) {
-            acks_.hold(temporary);
-            co_await consume(request.count, temporary);
-        } else if (!request.is_probe) {
-            const channel on = co_await usual_channel();
-            ready = co_await get(on, from_);
+        if (request.is_probe) {
+            ready = co_await probe();
+        } else if (request.uses_consumer) {
+            co_await consume(request.count);
         } else {
-            ready = co_await probe(temporary);
+            const consumer on = co_await usual_channel();
+            ready = co_await get(on, from_);
         }
     } catch (const error& fault) {
         report(fault);
     }
-    acks_.release(temporary);
+    if (request.uses_consumer)
+        acks_.release(queue_.number);
     co_return ready;
 }
 
@@ -83,7 +73,7 @@ asio::awaitable<bool> fetcher::prepare_consumer() {
     channel_ = {};
     try {
         if (counts && may_lack_leader(*counts))
-            co_await probe(new_origin(true));
+            co_await probe();
     } catch (const error& fault) {
         report(fault);
         co_return false;
@@ -92,31 +82,44 @@ asio::awaitable<bool> fetcher::prepare_consumer() {
 }
 
 /// A channel that is replaced stays open until its deliveries are settled.
-asio::awaitable<channel> fetcher::usual_channel() {
-    if (!channel_ || channel_.reason() ||
-        deliveries_.unsettled_count(from_) >= unsettled_get_count_max) {
-        channel_ = co_await over_.main().open_channel();
+asio::awaitable<consumer> fetcher::usual_channel() {
+    if (!channel_ || channel_.reason()) {
+        const table arguments = queue_.consumer_arguments;
+        consumer_options options = sink_.options;
+        options.arguments = arguments.view();
+        options.on_demand = true;
+        channel_ = co_await over_.main().open_consumer(queue_.name, options);
         from_ = new_origin();
     }
     co_return channel_;
 }
 
-/// It is skipped while the control connection is unusable.
-asio::awaitable<std::optional<std::uint32_t>> fetcher::probe(scheduling::origin from) {
+/// It is skipped while the control connection is unusable. At a limit on connections it uses the
+/// main one, if no task is running.
+asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
     if (over_.control().is_blocked() || over_.control().awaits_confirm())
         co_return std::nullopt;
-    const std::shared_ptr<const void> user = over_.control().user_token();
+    std::shared_ptr<const void> user = over_.control().user_token();
     channel on;
     try {
         on = co_await over_.control().open_channel();
-    } catch (const error&) {
-        co_return std::nullopt;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_allowed || !over_.may_use_main())
+            co_return std::nullopt;
     }
-    const std::uint32_t ready = co_await get(on, from);
+    if (!on) {
+        const consumer usual = co_await usual_channel();
+        const std::uint32_t ready = co_await get(usual, from_);
+        co_return ready;
+    }
+    const std::uint32_t ready = co_await get(on, new_origin(true));
+    user.reset();
+    over_.control().close_soon();
     co_return ready;
 }
 
-asio::awaitable<std::uint32_t> fetcher::get(channel on, scheduling::origin from) {
+template <class Channel>
+asio::awaitable<std::uint32_t> fetcher::get(Channel on, scheduling::origin from) {
     const spec::basic::get request{.queue = queue_.name};
     got answer = co_await on.request(request);
     if (!answer.empty && !is_closed_)
@@ -124,25 +127,45 @@ asio::awaitable<std::uint32_t> fetcher::get(channel on, scheduling::origin from)
     co_return answer.message_count;
 }
 
-asio::awaitable<void> fetcher::consume(std::size_t count, scheduling::origin from) {
-    consumer_options options = sink_.options;
-    options.prefetch_count = static_cast<std::uint16_t>(count);
-    options.outlives_channel = false;
-    const consumer temporary = co_await open_consumer(over_, queue_, options);
+asio::awaitable<void> fetcher::consume(std::size_t count) {
+    // A refusal of the arguments would close the channel, and requeue its tasks.
+    const bool has_arguments = !queue_.consumer_arguments.empty();
+    if (has_arguments && !has_consumed_ && deliveries_.unsettled_count(from_) > 0)
+        channel_ = {};
+    const consumer on = co_await usual_channel();
+    const scheduling::origin from = from_;
+    try {
+        co_await on.set_prefetch(static_cast<std::uint16_t>(count));
+        co_await on.resume();
+    } catch (const error& refusal) {
+        if (drop_arguments(queue_, refusal, has_arguments))
+            co_return;
+        throw;
+    }
+    has_consumed_ = true;
+    // An acknowledgement would give the consumer new credit, so it waits for the cancel.
+    if (count > 1)
+        acks_.hold(from);
+    co_await receive(on, from, count);
+}
+
+asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std::size_t count) {
     const std::function<bool()> is_open = [this] { return !is_closed_; };
-    const auto silence_max = count > 1 ? bulk_silence_max : single_silence_max;
-    bool is_cancelled = false;
+    auto silence_max = count > 1 ? bulk_silence_max : single_silence_max;
     while (count > 0 && !is_closed_) {
         if (sink_.is_full())
             co_await sink_.await_space();
-        // After the cancel, the deliveries that have crossed it come first, then an error.
-        std::optional<delivery> next = co_await temporary.next_within(silence_max);
-        if (!next && !is_cancelled) // or the broker is only slow
-            co_await await_quiet(temporary, queue_.name, is_open);
-        if ((!next || --count == 0) && !std::exchange(is_cancelled, true))
-            temporary.cancel(asio::detached);
-        if (next)
-            sink_.put(from, temporary, *std::move(next));
+        std::optional<delivery> next = co_await on.next_within(silence_max);
+        if (next) {
+            --count;
+            sink_.put(from, on, *std::move(next));
+        } else if (silence_max.count() > 0) {
+            co_await await_quiet(on, queue_.name, is_open); // the broker may only be slow
+            co_await on.pause();
+            silence_max = {}; // all that it has delivered is here now
+        } else {
+            break;
+        }
     }
 }
 
@@ -154,7 +177,7 @@ void fetcher::report(const error& fault) const {
 
 asio::awaitable<void> fetcher::close() {
     is_closed_ = true;
-    if (const channel last = std::exchange(channel_, {})) {
+    if (const consumer last = std::exchange(channel_, {})) {
         std::error_code closed; // an error means that it is closed already
         co_await last.close(asio::redirect_error(asio::use_awaitable, closed));
     }

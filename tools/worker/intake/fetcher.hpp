@@ -16,8 +16,9 @@
 
 namespace taskwire::tools::worker {
 
-/// Executes the scheduler's polls and fetches for one queue. It has a channel of its own, so a
-/// request that hangs or is refused affects no other queue.
+/// Executes the scheduler's polls and fetches for one queue. They share one channel, so a request
+/// that hangs or is refused affects no other queue. The channel is that of a consumer, which is
+/// paused except during a fetch that needs it.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class fetcher {
@@ -34,9 +35,8 @@ class fetcher {
           on_failed_(std::move(on_failed)),
           from_{.queue = number} {}
 
-    /// Returns nothing if it has failed. Rather than open a channel, it uses that of `standing`,
-    /// unless that is null.
-    asio::awaitable<std::optional<queue_counts>> poll(consumer standing = {});
+    /// Returns nothing if it has failed.
+    asio::awaitable<std::optional<queue_counts>> poll();
     /// Returns how many tasks are left in the queue, if the broker has said so.
     asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
     /// Probes a queue that may have no leader, and returns false if that fails. It also lets its
@@ -46,10 +46,12 @@ class fetcher {
     asio::awaitable<void> close();
 
   private:
-    asio::awaitable<channel> usual_channel();
-    asio::awaitable<std::optional<std::uint32_t>> probe(scheduling::origin from);
-    asio::awaitable<std::uint32_t> get(channel on, scheduling::origin from);
-    asio::awaitable<void> consume(std::size_t count, scheduling::origin from);
+    asio::awaitable<consumer> usual_channel();
+    asio::awaitable<std::optional<std::uint32_t>> probe();
+    template <class Channel>
+    asio::awaitable<std::uint32_t> get(Channel on, scheduling::origin from);
+    asio::awaitable<void> consume(std::size_t count);
+    asio::awaitable<void> receive(consumer on, scheduling::origin from, std::size_t count);
     scheduling::origin new_origin(bool is_probe = false) {
         return {from_.queue, {}, ++channel_count_, is_probe};
     }
@@ -61,9 +63,10 @@ class fetcher {
     const in_flight& deliveries_;
     ack_sender& acks_;
     std::function<void(const error&)> on_failed_;
-    channel channel_;
+    consumer channel_;
     scheduling::origin from_; // of that channel
     std::uint64_t channel_count_ = 0;
+    bool has_consumed_ = false;
     bool is_closed_ = false;
 };
 

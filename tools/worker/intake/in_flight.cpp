@@ -61,8 +61,11 @@ bool in_flight::has_unsettled_probe() const {
 std::vector<in_flight::closed_channel> in_flight::take_closed_channels() {
     std::vector<closed_channel> result;
     for (held_delivery& each : deliveries_) {
+        if (each.from.consumer || !each.is_unsettled())
+            continue;
         const auto* const on = std::get_if<channel>(&each.source);
-        std::optional<close_reason> reason = on != nullptr ? on->reason() : std::nullopt;
+        std::optional<close_reason> reason =
+            on != nullptr ? on->reason() : std::get<consumer>(each.source).reason();
         if (!reason)
             continue;
         each.source = {};

@@ -54,7 +54,7 @@ class in_flight {
         close_reason reason;
     };
     /// Finds the channels that have closed with fetched deliveries on them. Nothing else reports
-    /// that, because such a channel has no consumer. Each is returned once.
+    /// that, because nothing waits for a delivery there. Each is returned once.
     std::vector<closed_channel> take_closed_channels();
 
   private:

@@ -20,13 +20,23 @@ constexpr std::chrono::seconds unavailable_pause_max{1};
 /// If the queue is not empty after this many checks, other consumers are getting its messages.
 constexpr int quiet_check_count_max = 50;
 
-/// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it. Older nodes ignore
-/// it, so the refusal can also come after a reconnect. Returns true if a new try makes sense.
-bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments) {
-    if (refusal.code() != reply_code::precondition_failed || !had_arguments)
-        return false;
-    queue.consumer_arguments = {};
-    return true;
+/// At a limit on channels it first makes the services give up theirs.
+asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
+                                        consumer_options options) {
+    while (true) {
+        const table arguments = queue.consumer_arguments;
+        options.arguments = arguments.view();
+        try {
+            consumer opened = co_await over.main().open_consumer(queue.name, options);
+            co_return opened;
+        } catch (const error& refusal) {
+            if (drop_arguments(queue, refusal, !arguments.empty()))
+                continue;
+            if (!over.make_room(refusal))
+                throw;
+        }
+        co_await over.await_closed_channels();
+    }
 }
 
 /// A quorum queue whose leader is busy for 250 ms reports no messages and no consumers.
@@ -64,22 +74,12 @@ asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<
     }
 }
 
-asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
-                                        consumer_options options) {
-    while (true) {
-        const table arguments = queue.consumer_arguments;
-        options.arguments = arguments.view();
-        try {
-            consumer opened = co_await over.main().open_consumer(queue.name, options);
-            co_return opened;
-        } catch (const error& refusal) {
-            if (drop_arguments(queue, refusal, !arguments.empty()))
-                continue;
-            if (!over.make_room(refusal))
-                throw;
-        }
-        co_await over.await_closed_channels();
-    }
+bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments) {
+    if (refusal.code() != reply_code::precondition_failed || !had_arguments ||
+        interruption_of(refusal) == proto::interruption::late)
+        return false;
+    queue.consumer_arguments = {};
+    return true;
 }
 
 queue_consumer::queue_consumer(const strand& executor, connections& over, work_queue& queue,

@@ -15,11 +15,9 @@
 
 namespace taskwire::tools::worker {
 
-/// Opens a consumer with the queue's consumer arguments, or without them if the queue refuses them.
-/// At a limit on channels it first makes the services give up theirs.
-/// *Errors*: throws taskwire::error.
-asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
-                                        consumer_options options);
+/// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it. Older nodes ignore
+/// it, so the refusal can also come after a reconnect. Returns true if a new try makes sense.
+bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments);
 
 /// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. It
 /// checks the queue only while `wanted` is true, and beyond 50 checks only while `expects_more` is.
@@ -71,7 +69,6 @@ class queue_consumer {
     asio::awaitable<void> close();
 
     std::size_t queue() const { return from_.queue; }
-    const consumer& handle() const { return consumer_; }
     bool is_wanted() const { return life_.wants(aim::consume); }
     bool is_open() const { return life_.is(state::consuming); }
     bool is_running() const { return is_running_; }

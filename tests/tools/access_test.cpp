@@ -1,0 +1,111 @@
+#include "scheduler_fixture.hpp"
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// Lets a worker with two queues find them empty, beside another worker's consumers.
+fixture& poll_empty_queues(fixture& at) {
+    for (const action::poll& each : at.all<action::poll>())
+        at.tasks.on_polled(each.queue, queue_counts{.consumers = 1}, at.now);
+    return at.read();
+}
+
+std::vector<std::size_t> prefetches_of(const scheduler_options& options) {
+    std::vector<std::size_t> result;
+    for (const action::subscribe& each : fixture(options).all<action::subscribe>())
+        result.push_back(each.prefetch);
+    return result;
+}
+
+} // namespace
+
+TEST_SUITE("consumers of several queues") {
+    TEST_CASE("divide the prefetch by weight, unless only a fetch gives the right task") {
+        scheduler_options options{.slot_count = 2, .prefetch = 64, .weights = {3, 1}};
+        CHECK(prefetches_of(options) == std::vector<std::size_t>{48, 16});
+        SUBCASE("--strict") {
+            options.is_strict = true;
+        }
+        SUBCASE("--rate") {
+            options.rate.interval = 1ms;
+        }
+        SUBCASE("--max-tasks") {
+            options.task_count_max = 1'000;
+        }
+        SUBCASE("a share cannot fill the slots") {
+            options.prefetch = 4;
+        }
+        CHECK(prefetches_of(options).empty());
+    }
+
+    TEST_CASE("leave a polled queue only its own share of the prefetch") {
+        fixture at({.slot_count = 2, .prefetch = 64, .weights = {3, 1}},
+                   {{}, {.is_complete = false}});
+        CHECK(at.answer_polls({0, 999}).one<action::fetch>().count == 16);
+    }
+
+    TEST_CASE("fetch a task, if they can extend its timeout") {
+        for (const bool can_extend : {false, true}) {
+            fixture at({.weights = {1, 1}}, {{.is_quorum = true}, {}});
+            at.tasks.on_connected(can_extend, at.now);
+            CHECK(at.answer_polls({1, 0}).one<action::fetch>().uses_consumer == can_extend);
+        }
+    }
+}
+
+TEST_SUITE("a queue that may be federated") {
+    TEST_CASE("gets a consumer for each spare slot, every ten seconds") {
+        fixture at({.weights = {1, 1}});
+        for (const auto pause : {2s, 8s, 10s}) {
+            CHECK(poll_empty_queues(poll_empty_queues(at).after(pause - 1s)).actions.empty());
+            poll_empty_queues(at.after(1s));
+            for (const std::size_t queue : {0U, 1U}) {
+                const auto fetch = at.one<action::fetch>();
+                CHECK((fetch.queue == queue && fetch.uses_consumer && fetch.count == 1));
+                at.tasks.on_fetched(fetch, std::nullopt, at.now);
+                at.read();
+            }
+        }
+    }
+
+    TEST_CASE("gets it only once it has shown a leader") {
+        for (const bool has_leader : {false, true}) {
+            fixture at({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
+            const auto probe =
+                at.answer_polls({0, 0}).after(2s).answer_polls({0, 0}).one<action::fetch>();
+            CHECK(probe.is_probe);
+            at.tasks.on_fetched(probe, has_leader ? std::optional(0U) : std::nullopt, at.now);
+            CHECK(at.read().has_no<action::fetch>() == !has_leader);
+        }
+    }
+
+    TEST_CASE("gets none") {
+        scheduler_options options{.weights = {1, 1}};
+        queue_traits traits;
+        SUBCASE("if one redelivery would fail a task") {
+            options.retries.lost_run_count_max = 1;
+        }
+        SUBCASE("if it is auto-delete") {
+            traits.is_auto_delete = true;
+        }
+        SUBCASE("if its traits are unknown") {
+            traits.is_complete = false;
+        }
+        fixture at(options, {traits, traits});
+        CHECK(poll_empty_queues(poll_empty_queues(at).after(1min)).actions.empty());
+    }
+}
+
+TEST_CASE("a worker that drains fetches its own task again after a reconnect") {
+    fixture at({.task_count_max = 1});
+    const auto task = at.deliver("a");
+    at.tasks.on_disconnected(at.now);
+    at.unsubscribe().tasks.on_connected(false, at.now);
+    const auto again = at.after(200ms).answer_polls({5}).answer_fetch("a", 4, true);
+    CHECK(at.emits(event_kind::runs_already));
+    CHECK(at.after(1min).actions.empty());
+    CHECK(at.end(task).one<action::settle>().delivery == again);
+}
+
+} // namespace taskwire::tools::scheduling
