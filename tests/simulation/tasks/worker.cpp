@@ -227,6 +227,10 @@ void worker::execute(const action::settle& what) {
     const bool is_blocked = &over == &output_ && host_.has_alarm(); // perhaps beyond the exit
     if (is_blocked || (what.requeues && (!options_.may_publish || rules_.may_requeue(which))))
         book_.on_fault(task.what.task);
+    if (unnamed_drop_count_ > 0 && !what.requeues && !task.has_run_or_copy) {
+        --unnamed_drop_count_;
+        book_.on_dropped(task.what.task);
+    }
     if (is_valid)
         over.send([&host = host_, by = task.by.session, tag = task.tag, what] {
             what.requeues ? host.requeue(by, tag) : host.ack(by, tag);
@@ -292,6 +296,7 @@ void worker::execute(const action::publish& request) {
                 return;
             if (is_kept && what.to == destination::failed_queue)
                 book_.on_kept(copy.task, attempt, what.lost_runs);
+            taken_.at(request.task).has_run_or_copy |= is_kept;
             judge_.on_copied(request.task, is_kept);
             if (is_kept && what.to == destination::retry_queue && !what.failure)
                 rules_.on_postponed(request.task);
@@ -320,7 +325,9 @@ void worker::execute(const tools::scheduling::task_event& event) {
     lifecycle_.on_event(event);
     if (const auto queue = event.queue)
         rules_.on_breaker(*queue, judge_.failure_count(*queue));
-    if (event.kind == kind::dropped)
+    if (event.kind == kind::dropped && event.task_id.empty())
+        ++unnamed_drop_count_;
+    else if (event.kind == kind::dropped)
         book_.on_dropped(static_cast<std::uint32_t>(std::stoul(event.task_id)));
     const bool stops_at_failure =
         event.kind == kind::over && event.end.outcome == task_outcome::handed_back &&

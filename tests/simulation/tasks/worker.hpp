@@ -83,6 +83,7 @@ class worker {
         message what;
         task_channel by;
         std::uint64_t tag = 0;
+        bool has_run_or_copy = false;
     };
     struct consumer {
         task_channel channel = {};
@@ -183,6 +184,8 @@ class worker {
     std::optional<time_point> idle_since_;
     std::uint64_t last_number_ = 0;
     std::size_t request_count_ = 0; ///< polls and fetches in flight
+    /// Without a command, events name no task. Its acknowledgement shows which one was dropped.
+    std::size_t unnamed_drop_count_ = 0;
     time_point scheduler_armed_for_ = never;
     time_point lifecycle_armed_for_ = never;
     bool is_reader_stalled_ = false; ///< for good

@@ -48,6 +48,7 @@ void worker::begin_run(std::size_t slot) {
     duration work{};
     for (const task_number each : run.tasks) {
         const message& task = taken_.at(each).what;
+        taken_.at(each).has_run_or_copy = true;
         book_.on_begun(task.task, task.attempt, run.lost_runs);
         work = std::max(work, book_.plan(task.task).work);
     }

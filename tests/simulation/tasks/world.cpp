@@ -362,6 +362,8 @@ std::span<const regression> regressions() {
         regression{226554, "a task that needed a turn hid a delayed one from the room"},
         regression{8123185517, "a queue still counted as empty after its consumer had got a task"},
         regression{8123399605, "a failed poll counted as an empty queue after the reconnect"},
+        regression{9123091000, "the simulation expected an id when a body was dropped"},
+        regression{9123432263, "the same, with several queues"},
         regression{2438856272364859, "a task that timed out after its run was rerun for ever"}};
     return found;
 }
