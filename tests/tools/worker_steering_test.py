@@ -388,6 +388,17 @@ class Delete(AdminCase):
         self.assertIn("1 worker", self.taskwire("delete", "-y", self.queue, expect=75)[1])
         self.assertEqual(self.count(), 1)
 
+    def test_it_refuses_beside_the_consumer_of_another_program(self):
+        self.produce("held", "ready")
+        other = self.connection.channel()
+        other.basic_qos(prefetch_count=1)
+        other.basic_consume(self.queue, lambda *_: None)
+        self.until_status(workers=0, consumers=1, ready=1)
+        self.assertIn("1 consumer", self.taskwire("delete", "-y", self.queue, expect=75)[1])
+        other.close()
+        self.until_count(2)
+        self.assertTrue(self.exists(self.failed))
+
     @needs_terminal
     def test_it_shows_what_would_be_lost_and_asks(self):
         self.produce("a", "b")
