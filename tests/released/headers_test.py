@@ -25,8 +25,9 @@ def reachable(release, header):
 
 def promised_names():
     names = collections.defaultdict(set)
+    release = {}
     for path in sorted(pathlib.Path(__file__).parent.glob("v*/headers.toml")):
-        release = tomllib.loads(path.read_text())
+        release |= tomllib.loads(path.read_text())  # a file may omit the headers that have not changed
         for header in release:
             for each in reachable(release, header):
                 names[header].update(release[each]["names"])
