@@ -68,8 +68,7 @@ class broker {
         bool may_time_out = true;
     };
     struct settings {
-        bool counts_deliveries = true; ///< the queue of tasks is a quorum queue
-        bool forgives_returns = false; ///< it does not count those (RabbitMQ 4.3)
+        bool forgives_returns = false; ///< a requeue is no failed delivery (RabbitMQ 4.3)
         duration ack_timeout{};
         /// A policy sends delayed tasks back from their rungs after it.
         std::chrono::milliseconds rung_time_max = std::chrono::milliseconds::max();
@@ -81,6 +80,7 @@ class broker {
     session open() { return ++last_session_; }
     /// Its messages are ready again.
     void close(session which);
+    bool is_closed(session which) const { return closed_.contains(which); }
     /// Only for the book: a fault is to blame for the deliveries that it loses until then.
     void on_fault(session which, time_point until) {
         faulty_until_[which] = std::max(faulty_until_[which], until);

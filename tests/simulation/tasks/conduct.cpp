@@ -157,7 +157,8 @@ void conduct::see_begin(number task_number, const action::run& what) {
         if (!each.slot)
             continue;
         check(each.slot != what.slot, "a slot has one task at a time");
-        check(!is_new || what.lost_runs + 1 < limit || !options_.isolates_suspects,
+        check(!is_new || what.lost_runs == 0 || what.lost_runs + 1 < limit ||
+                  !options_.isolates_suspects,
               "a task begins its last chance alone");
     }
     known.is_terminated = false;

@@ -9,12 +9,12 @@ namespace taskwire::simulation::tasks {
 enum class rule {
     // scheduling_rules
     room,
-    room_divided_prefetch,
-    room_backlog,
-    idle_worker,
-    busy_worker,
+    credit,
+    credit_divided_prefetch,
+    credit_rate,
     idle_slot,
     idle_slot_real_polling,
+    idle_slot_shared_limit,
     strict_order,
     rate_lead,
     no_copy_back,
@@ -25,6 +25,9 @@ enum class rule {
     pause,
     weights,
     leaderless_queue,
+    // shared_limits
+    shared_jobs,
+    shared_rate,
     // conduct
     knows_done_task,
     knows_running_task,

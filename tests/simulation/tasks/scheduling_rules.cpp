@@ -13,6 +13,7 @@ namespace taskwire::simulation::tasks {
 using namespace std::chrono_literals;
 using tools::scheduling::origin;
 using tools::scheduling::run_status;
+using tools::scheduling::saturating_sub;
 namespace action = tools::scheduling::action;
 
 namespace {
@@ -27,15 +28,20 @@ constexpr auto idle_time_max = 250ms;
 constexpr auto lead_max = 200ms;
 /// The other queues do not wait for one that answers more slowly.
 constexpr auto slow_answer = 200ms;
-/// How long a task of an idle consumer waits for a slot before it may go back to its empty queue.
-constexpr auto unasked_wait_min = 100ms;
+/// How long a free permit may go unused: a period of the rate, and a pause between attempts.
+constexpr auto permit_time_max = 2s;
+/// After a lost connection, a worker leaves the permits to those that reclaim theirs.
+constexpr auto reclaim_time = 5s;
+/// A search for a redelivery may move so many other tasks to the end of their queue.
+constexpr std::size_t search_misses_max = 3;
 /// The round trips between a change in the broker and the start of a task.
 constexpr int round_trips_max = 6;
 
 } // namespace
 
 scheduling_rules::scheduling_rules(surroundings& all, const task_book& book, const broker& host,
-                                   const line& input,
+                                   const line& input, shared_limits& limits,
+                                   const line* permit_line,
                                    const tools::scheduling::scheduler_options& options)
     : time_(all.time),
       coverage_(all.coverage),
@@ -43,6 +49,8 @@ scheduling_rules::scheduling_rules(surroundings& all, const task_book& book, con
       book_(book),
       host_(host),
       input_(input),
+      limits_(limits),
+      permit_line_(permit_line),
       options_(options),
       queues_(options.queue_count()),
       active_at_(all.time.now()) {}
@@ -55,30 +63,34 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
     if (has_unreserved_slot())
         check_ready_task(from.queue, what.ready_at);
 
-    const queue_state& queue = queues_[from.queue];
+    queue_state& queue = queues_[from.queue];
+    pending_fetch& fetch = is_probed ? queue.probe : queue.fetch;
+    queue.is_empty = false;
     const bool is_redelivered = what.is_redelivered || !what.lease.empty();
     const bool fits_batch = what.attempt == 1 && !is_redelivered && !what.is_marked &&
                             !what.not_before && book_.plan(what.task).fits_batch;
     held_task added{.task = what.task,
                     .from = from,
                     .came_at = time_.now(),
-                    .asked_at = is_probed ? queue.probed_at : queue.fetched_at,
+                    .asked_at = fetch.sent_at,
                     .is_delayed = what.not_before.has_value(),
                     .is_probed = is_probed,
                     .is_redelivered = is_redelivered,
-                    .is_suspect = options_.retries.is_worn_out(
-                        book_.lost_runs(what.task) + (options_.isolates_suspects ? 1 : 0)),
+                    .is_suspect = is_suspect(book_.lost_runs(what.task)),
                     .is_unplanned = options_.batch_size > 1 && !fits_batch};
     if (from.consumer) {
         consumer_state& consumer = consumers_.at(*from.consumer);
-        // A consumer of whole batches can have older credit, too.
-        added.asked_at = is_for_backlog(consumer) ? time_point{} : consumer.credited_at;
+        added.asked_at = consumer.credited_at;
         added.is_unplanned |= consumer.regained_credit > 0 || !consumer.is_subscribed;
-        consumer.regained_credit = tools::scheduling::saturating_sub(consumer.regained_credit, 1);
+        consumer.regained_credit = saturating_sub(consumer.regained_credit, 1);
     } else {
         // A fetch keeps its slot only for a while, and only as long as its queue is served.
-        added.is_unplanned |=
-            time_.now() >= added.asked_at + fetch_timeout || queue.changed_at > added.asked_at;
+        added.is_unplanned |= time_.now() >= added.asked_at + fetch_timeout ||
+                              queue.changed_at > added.asked_at || fetch.is_search;
+        added.is_from_search = fetch.is_search;
+        fetch.credit = saturating_sub(fetch.credit, 1);
+        if (!is_redelivered && !what.is_marked && !added.is_delayed)
+            queue.search_misses_left = saturating_sub(queue.search_misses_left, 1);
     }
     hand_.emplace(which, added);
     if (!added.is_unplanned && !came_unasked(added))
@@ -92,17 +104,19 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
 void scheduling_rules::on_poll_answered(std::size_t queue, std::uint32_t ready) {
     queue_state& of = queues_[queue];
     of.is_empty = ready == 0;
-    if (!of.is_empty)
-        task_seen_at_ = time_.now();
     of.is_slow = time_.now() - std::exchange(of.polled_at, never) > slow_answer;
 }
 
-void scheduling_rules::on_probe_answered(std::size_t queue) {
-    queues_[queue].probe_ends_at = std::min(queues_[queue].probe_ends_at, time_.now());
+void scheduling_rules::on_fetch_answered(const action::fetch& request) {
+    queue_state& queue = queues_[request.queue];
+    (request.is_probe ? queue.probe : queue.fetch).credit = 0;
+    if (request.is_probe)
+        queue.probe_ends_at = std::min(queue.probe_ends_at, time_.now());
 }
 
 void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
-    check_idle_consumers();
+    if (permit_line_ != nullptr)
+        limits_.on_run_ended(permit_line_->session(), slot);
     check_idle_slots();
     const auto size =
         std::ranges::count(hand_, slot, [](const auto& each) { return each.second.slot; });
@@ -114,6 +128,7 @@ void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
         if (status != run_status::done && size > 1) { // each task runs again, alone
             each.slot.reset();
             each.is_unplanned = true;
+            each.has_left_batch = status == run_status::start_again; // amid planned actions
         }
     }
     active_at_ = time_.now();
@@ -126,6 +141,9 @@ void scheduling_rules::on_claims_lost(const std::optional<origin>& from) {
         if (each.from.consumer)
             ++consumers_.at(*each.from.consumer).regained_credit;
     }
+    for (std::size_t queue = 0; permit_line_ != nullptr && queue < queues_.size(); ++queue)
+        if (queues_[queue].has_started_task && (!from || from->queue == queue))
+            queues_[queue].search_misses_left = search_misses_max;
     active_at_ = time_.now();
 }
 
@@ -137,7 +155,7 @@ void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
 void scheduling_rules::on_paused(std::size_t queue, bool is_paused) {
     queues_[queue].is_paused = is_paused;
     queues_[queue].changed_at = time_.now();
-    if (is_paused && (options_.has_several_queues() || options_.batch_size > 1))
+    if (is_paused && (must_poll() || options_.batch_size > 1))
         coverage_.count(rule::pause);
 }
 
@@ -155,8 +173,8 @@ void scheduling_rules::see(const action::subscribe& what) {
     if (holds([&what](const held_task& each) { return each.from.consumer == what.consumer; }))
         active_at_ = time_.now(); // it had to wait for that task, whose acknowledgement follows
     consumer = {what.queue, what.prefetch, true, time_.now()};
-    if (has_idle_consumer(what.queue))
-        coverage_.count(rule::idle_worker);
+    // Only a single queue has several consumers, and only one of those can be pinned.
+    has_new_credit_ |= !is_pinned(what.queue) || consumer_count() > queues_.size();
 }
 
 void scheduling_rules::see(const action::cancel& what) {
@@ -174,44 +192,42 @@ void scheduling_rules::see(const action::cancel& what) {
         is_working = is_working || (is_own && each.is_running && !each.is_leased);
     }
     const auto& traits = host_.traits(queue);
-    if (!is_draining_ && (traits.is_auto_delete || traits.expires))
+    if (!is_draining_ && (traits.is_auto_delete || traits.expires || !traits.is_complete))
         coverage_.check(rule::queue_stays, has_consumer(queue));
-    const bool may_have_credit = has_idle_consumer(queue) || is_for_backlog(consumer);
     if (!is_draining_ && !is_breaker_open(queue) && !queues_[queue].is_paused && !has_suspect())
-        coverage_.check(rule::safe_cancel,
-                        unsettled >= consumer.prefetch || (may_have_credit && what.awaits_quiet));
+        coverage_.check(rule::safe_cancel, unsettled >= consumer.prefetch);
     if (traits.has_single_active_consumer)
         coverage_.check(rule::single_active_consumer, !is_working);
 }
 
 void scheduling_rules::see(const action::poll& what) {
     queues_[what.queue].polled_at = time_.now();
-    const time_point idle_since = std::max({may_start_since(what.queue), task_seen_at_});
-    if (has_idle_consumer(what.queue) && hand_.empty() && idle_since <= time_.now())
-        coverage_.check(rule::idle_worker,
-                        time_.now() <= idle_since + 2 * options_.polling.subscribe_after +
-                                           fetch_timeout + options_.polling.idle + network_time_);
 }
 
 void scheduling_rules::see(const action::fetch& what) {
     const auto& traits = host_.traits(what.queue);
     queue_state& queue = queues_[what.queue];
-    check(!is_draining_, "a worker that drains fetches nothing");
-    check(!queue.is_paused, "nothing is fetched from a paused queue");
+    const bool is_search = queue.search_misses_left > 0 && what.count == 1 && !what.is_probe;
+    check(!is_draining_ || is_search, "a worker that drains fetches nothing");
+    check(!queue.is_paused || is_search, "nothing is fetched from a paused queue");
     check(!traits.has_single_active_consumer, "no fetch bypasses a single active consumer");
     check(what.count == 1 || what.uses_consumer, "basic.get takes one task");
     check(!what.uses_consumer || !traits.is_auto_delete || has_consumer(what.queue),
           "no temporary consumer causes a queue to be deleted");
+    check(!what.uses_consumer || !queue.is_empty ||
+              (traits.is_complete && options_.retries.lost_run_count_max > 1),
+          "no consumer waits at an empty queue if its cancel could delete it or fail a task");
+    pending_fetch& fetch = what.is_probe ? queue.probe : queue.fetch;
+    fetch = {time_.now(), what.count, is_search};
+    has_new_credit_ |= !is_search;
     if (what.is_probe) {
-        queue.probed_at = time_.now();
         queue.probe_ends_at = time_.now() + fetch_timeout;
         return;
     }
-    queue.fetched_at = time_.now();
     const bool fills_batch = options_.batch_size > 1 && holds([&what](const held_task& each) {
                                  return each.from.queue == what.queue && each.is_waiting();
                              });
-    if (!fills_batch)
+    if (!fills_batch && !is_search)
         check_strict_order(what.queue);
 }
 
@@ -225,8 +241,14 @@ void scheduling_rules::see(const action::run& what) {
     check_start(first);
     if (host_.traits(first.from.queue).has_single_active_consumer)
         coverage_.count(rule::single_active_consumer);
-    expects_suspects_ =
-        options_.isolates_suspects && options_.retries.is_worn_out(what.lost_runs + 1);
+    if (!first.slot) { // else its command could not be started, and is tried again
+        rate_used_until_ = std::max(rate_used_until_, time_.now()) +
+                           options_.rate.interval * (std::ssize(what.batch) + 1);
+        if (permit_line_ != nullptr)
+            limits_.on_run_started(permit_line_->session(), what.slot);
+    }
+    queues_[first.from.queue].has_started_task = true;
+    expects_suspects_ = is_suspect(what.lost_runs);
     for (auto& [which, each] : hand_) {
         if (each.slot != what.slot || which == what.task)
             continue;
@@ -250,6 +272,10 @@ void scheduling_rules::see(const action::run& what) {
         if (started.is_unplanned)
             unplanned_start_at_ = time_.now();
     }
+    if (has_new_credit_ && options_.batch_size > 1)
+        for (auto& [which, each] : hand_)
+            each.has_left_batch |=
+                each.from.queue == first.from.queue && each.is_waiting() && each.is_unplanned;
     active_at_ = started_at_ = time_.now();
 }
 
@@ -271,9 +297,12 @@ void scheduling_rules::see(const action::publish& what) {
 
 void scheduling_rules::see(const action::settle& what) {
     held_task& task = hand_.at(what.delivery);
-    task.is_unsettled = false;
-    if (task.from.consumer)
-        consumers_.at(*task.from.consumer).credited_at = time_.now();
+    const bool was_unsettled = std::exchange(task.is_unsettled, false);
+    if (!task.from.consumer)
+        return;
+    consumer_state& consumer = consumers_.at(*task.from.consumer);
+    consumer.credited_at = time_.now();
+    has_new_credit_ |= was_unsettled && consumer.is_subscribed && !is_pinned(consumer.queue);
 }
 
 void scheduling_rules::see(const action::forget& what) {
@@ -285,6 +314,7 @@ void scheduling_rules::see(const action::forget& what) {
         coverage_.count(rule::no_copy_back);
     if (task.is_suspect && task.is_waiting()) { // it may have failed, which counts as a start
         ++started_count_;
+        queues_[task.from.queue].has_started_task = true;
         started_at_ = unplanned_start_at_ = time_.now();
         expects_suspects_ = options_.isolates_suspects;
     }
@@ -310,8 +340,10 @@ void scheduling_rules::see(const tools::scheduling::task_event& event) {
 void scheduling_rules::on_quiet() {
     check_idle_slots();
     const bool is_isolating = has_suspect();
+    const bool may_lack_permit =
+        permit_line_ != nullptr && permit_line_->usable_since() > time_.now() - fetch_timeout;
     for (auto& [which, each] : hand_) {
-        const bool is_held_up = is_isolating || !is_served(each.from.queue);
+        const bool is_held_up = is_isolating || may_lack_permit || !is_served(each.from.queue);
         each.is_unplanned |= each.is_waiting() && is_held_up;
     }
 }
@@ -321,45 +353,54 @@ std::size_t scheduling_rules::consumer_count() const {
         std::ranges::count_if(consumers_ | std::views::values, &consumer_state::is_subscribed));
 }
 
-bool scheduling_rules::may_requeue(number which) const {
-    const held_task& task = hand_.at(which);
-    return task.from.consumer && has_idle_consumer(task.from.queue) && task.is_waiting() &&
-           !task.is_redelivered && host_.traits(task.from.queue).is_quorum;
+// --- rules
+
+/// Credit cannot be withdrawn safely. So while an unplanned task has taken its room, the worker
+/// only has to give no more.
+void scheduling_rules::check_credit() {
+    const auto has_regained_credit = [](const auto& each) {
+        return each.second.is_subscribed && each.second.regained_credit > 0;
+    };
+    if (has_new_credit_ ||
+        (!holds(&held_task::is_unplanned) && std::ranges::none_of(consumers_, has_regained_credit)))
+        check_promises();
+    has_new_credit_ = false;
+    for (auto& [which, each] : hand_)
+        each.has_left_batch = false;
 }
 
-// --- rules
+void scheduling_rules::check_promises() const {
+    std::size_t promised = 0;
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        promised += promised_slot_count(queue);
+    if (promised == 0)
+        return;
+    const std::size_t busy = used_slot_count([this](const held_task& each) {
+        return each.slot && occupies_room(each) && !each.has_left_batch;
+    });
+    coverage_.check(rule::credit, busy + promised <= options_.prefetch / options_.batch_size);
+    if (!has_new_credit_ || options_.rate.interval.count() == 0 ||
+        holds(&held_task::has_left_batch))
+        return;
+    // A batch starts when a single task could.
+    const auto tasks_before_last = static_cast<std::int64_t>((promised - 1) * options_.batch_size);
+    const time_point last_start_at =
+        std::max(rate_used_until_, time_.now()) +
+        options_.rate.interval * (tasks_before_last + 1 - options_.rate.burst);
+    coverage_.check(rule::credit_rate, last_start_at <= time_.now() + lead_max);
+}
 
 void scheduling_rules::check_room(const held_task& added) const {
     const auto counts = [&](const held_task& each) {
-        // A consumer with a large prefetch gets new credit when a delivery is leased or lost, and
-        // the acknowledgements of ended runs are gathered for a moment.
-        if (options_.prefetches() && (!each.is_unsettled || (each.slot && !each.is_running)))
+        if (!occupies_room(each))
             return false;
-        if (divides_prefetch() && each.from.consumer.has_value() != added.from.consumer.has_value())
-            return false; // a special queue is polled beside the consumers
         if (each.slot)
-            return !each.is_over && (!each.is_unplanned || each.started_at < added.asked_at);
-        return each.is_waiting() && !each.is_unplanned && !came_unasked(each);
+            return !each.is_unplanned || each.started_at < added.asked_at;
+        return !each.is_unplanned && !came_unasked(each);
     };
     coverage_.check(rule::room, used_slot_count(counts) <= options_.prefetch / options_.batch_size);
-    if (added.from.consumer && divides_prefetch())
-        coverage_.count(rule::room_divided_prefetch);
-    if (added.from.consumer && is_for_backlog(consumers_.at(*added.from.consumer)))
-        coverage_.count(rule::room_backlog);
-}
-
-void scheduling_rules::check_idle_consumers() const {
-    const auto is_running = [](const held_task& each) { return each.is_running; };
-    if (options_.prefetches() || used_slot_count(is_running) < options_.slot_count ||
-        std::max(started_at_, input_.usable_since()) > time_.now() - lead_max)
-        return;
-    for (const auto& [which, each] : consumers_) {
-        const auto is_own = [consumer = which](const held_task& task) {
-            return task.from.consumer == consumer && task.is_unsettled;
-        };
-        if (has_idle_consumer(each.queue))
-            coverage_.check(rule::busy_worker, !each.is_subscribed || holds(is_own));
-    }
+    if (added.from.consumer && options_.has_several_queues())
+        coverage_.count(rule::credit_divided_prefetch);
 }
 
 void scheduling_rules::check_idle_slots() const {
@@ -405,11 +446,14 @@ void scheduling_rules::check_idle_slot(std::size_t queue, time_point ready_at) c
     const time_point since = std::max(ready_at, may_start_since(queue));
     if (since > time_.now())
         return;
-    const bool polls = options_.has_several_queues() || options_.batch_size > 1;
-    const duration limit =
-        idle_time_max + network_time_ + options_.batch_wait + (polls ? options_.polling.idle : 0ms);
+    const bool polls = must_poll() || options_.batch_size > 1;
+    const duration limit = idle_time_max + network_time_ + options_.batch_wait +
+                           (polls ? options_.polling.idle : 0ms) +
+                           (permit_time_max + network_time_) * std::ssize(options_.shared_limits);
     coverage_.check(rule::idle_slot, time_.now() <= since + limit);
-    if (options_.has_several_queues() && !needs_consumer(queue) &&
+    if (permit_line_ != nullptr)
+        coverage_.count(rule::idle_slot_shared_limit);
+    if (options_.has_several_queues() && !is_pinned(queue) &&
         options_.polling.idle == tools::scheduling::poll_intervals{}.idle)
         coverage_.count(rule::idle_slot_real_polling);
 }
@@ -421,7 +465,7 @@ void scheduling_rules::check_strict_order(std::size_t queue) const {
     const time_point known_until = time_.now() - lead_max - network_time_;
     for (std::size_t higher = 0; higher < queue; ++higher) {
         const bool is_passed_over = queues_[higher].is_slow && queues_[higher].polled_at != never;
-        if (!is_passed_over && !needs_consumer(higher) && served_since(higher) <= known_until)
+        if (!is_passed_over && !is_pinned(higher) && served_since(higher) <= known_until)
             coverage_.check(rule::strict_order,
                             host_.ready_since(higher, options_.batch_size) > known_until);
     }
@@ -470,6 +514,50 @@ std::size_t scheduling_rules::used_slot_count(const task_filter& counts) const {
     return count;
 }
 
+std::size_t scheduling_rules::promised_slot_count(std::size_t queue) const {
+    const queue_state& state = queues_[queue];
+    std::size_t consumed = 0;
+    std::size_t pinned = 0;
+    for (const auto& [consumer, each] : consumers_) {
+        if (each.queue != queue)
+            continue;
+        const auto is_own = [own = consumer](const auto& entry) {
+            return entry.second.from.consumer == own && entry.second.is_unsettled;
+        };
+        if (each.is_subscribed)
+            consumed += saturating_sub(
+                each.prefetch, static_cast<std::size_t>(std::ranges::count_if(hand_, is_own)));
+        if (is_pinned(queue))
+            pinned = each.prefetch;
+    }
+    std::size_t fetched = 0;
+    if (is_served(queue)) { // else its tasks cannot start, and leave the slots to other queues
+        for (const pending_fetch& each : {state.fetch, state.probe})
+            if (!each.is_search && each.sent_at >= state.changed_at &&
+                time_.now() < each.sent_at + fetch_timeout)
+                fetched += each.credit;
+        for (const auto& [which, each] : hand_)
+            if (each.from.queue == queue && !each.slot && occupies_room(each) &&
+                !each.has_left_batch)
+                ++(each.from.consumer ? consumed : fetched);
+    }
+    return (saturating_sub(consumed, pinned) + fetched + options_.batch_size - 1) /
+           options_.batch_size;
+}
+
+bool scheduling_rules::occupies_room(const held_task& task) const {
+    // A consumer with a large prefetch gets new credit when a delivery is leased or lost, and
+    // the acknowledgements of ended runs are gathered for a moment.
+    if (options_.prefetches() && (!task.is_unsettled || (task.slot && !task.is_running)))
+        return false;
+    return task.slot ? !task.is_over : task.is_waiting();
+}
+
+bool scheduling_rules::is_suspect(std::uint64_t crash_count) const {
+    return crash_count > 0 && crash_count + (options_.isolates_suspects ? 1 : 0) >=
+                                  options_.retries.lost_run_count_max;
+}
+
 bool scheduling_rules::has_unreserved_slot() const {
     const auto counts = [this](const held_task& each) {
         // A task that waits for its turn or for its breaker leaves the slots to the others.
@@ -491,41 +579,19 @@ bool scheduling_rules::has_suspect() const {
 bool scheduling_rules::may_go_back(const held_task& task) const {
     const bool is_overdue = time_.now() >= task.came_at + options_.ack_deadline * 4 / 5;
     const bool has_started = task.started_at != never;
-    const bool has_no_place_to_lose = task.from.consumer && has_idle_consumer(task.from.queue) &&
-                                      queues_[task.from.queue].is_empty &&
-                                      time_.now() >= task.came_at + unasked_wait_min;
     return is_draining_ || is_overdue || task.is_refused || (!task.slot && has_suspect()) ||
            (!has_started &&
-            (task.is_redelivered || has_no_place_to_lose || queues_[task.from.queue].is_paused));
+            (task.is_redelivered || task.is_from_search || queues_[task.from.queue].is_paused));
 }
 
-bool scheduling_rules::needs_consumer(std::size_t queue) const {
+bool scheduling_rules::is_pinned(std::size_t queue) const {
     const auto& traits = host_.traits(queue);
     return traits.expires || traits.has_single_active_consumer ||
-           (traits.is_auto_delete && !options_.has_several_queues());
-}
-
-bool scheduling_rules::divides_prefetch() const {
-    const std::size_t share_min =
-        options_.prefetch * std::ranges::min(options_.weights) /
-        std::accumulate(options_.weights.begin(), options_.weights.end(), 0U);
-    return options_.has_several_queues() && !options_.is_strict && options_.batch_size == 1 &&
-           options_.rate.interval.count() == 0 && !options_.task_count_max &&
-           share_min >= (options_.has_buffer_slots ? 8 : options_.slot_count);
-}
-
-bool scheduling_rules::has_idle_consumer(std::size_t queue) const {
-    return options_.has_several_queues() && !divides_prefetch() && !needs_consumer(queue) &&
-           !host_.traits(queue).is_auto_delete;
-}
-
-bool scheduling_rules::is_for_backlog(const consumer_state& consumer) const {
-    return options_.batch_size > 1 && consumer.prefetch > 1 && !needs_consumer(consumer.queue);
+           ((traits.is_auto_delete || !traits.is_complete) && !must_poll());
 }
 
 bool scheduling_rules::came_unasked(const held_task& task) const {
-    return task.from.consumer &&
-           (needs_consumer(task.from.queue) || has_idle_consumer(task.from.queue));
+    return task.from.consumer && is_pinned(task.from.queue);
 }
 
 bool scheduling_rules::has_consumer(std::size_t queue) const {
@@ -561,14 +627,31 @@ time_point scheduling_rules::served_since(std::size_t queue) const {
 
 time_point scheduling_rules::may_start_since(std::size_t queue) const {
     const auto rate_time = options_.rate.interval * static_cast<std::int64_t>(options_.batch_size);
-    time_point since = std::max({active_at_, started_at_ + rate_time, served_since(queue)});
+    time_point since =
+        std::max({active_at_, started_at_ + rate_time, served_since(queue), permitted_since()});
     for (const queue_state& each : queues_) // a probe reserves a slot
         since = std::max(since, each.probe_ends_at);
     return since;
 }
 
+time_point scheduling_rules::permitted_since() const {
+    if (permit_line_ == nullptr)
+        return {};
+    const auto needs_slot = [this](const held_task& each) {
+        return each.slot || !came_unasked(each);
+    };
+    for (const auto& each : options_.shared_limits)
+        if (used_slot_count(needs_slot) >= each.count)
+            return never;
+    if (!permit_line_->is_intact())
+        return never;
+    return std::max(limits_.uncontested_since(permit_line_->session()),
+                    permit_line_->usable_since() + reclaim_time);
+}
+
 void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage) {
     const time_point now{1h};
+    options.shared_limits.clear();
     options.task_count_max = 1;
     options.prefetch = options.batch_size; // as --max-tasks limits it
     std::vector<std::uint32_t> turns(options.queue_count());

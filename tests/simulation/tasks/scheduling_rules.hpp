@@ -11,6 +11,7 @@
 
 #include <simulation/tasks/broker.hpp>
 #include <simulation/tasks/line.hpp>
+#include <simulation/tasks/shared_limits.hpp>
 
 namespace taskwire::simulation::tasks {
 
@@ -21,15 +22,17 @@ class scheduling_rules {
   public:
     using number = tools::scheduling::delivery_number;
 
-    /// `input`: the connection over which the worker takes tasks.
+    /// `input`: the connection over which the worker takes tasks. `permit_line`: the one for
+    /// its permits; null without a shared limit.
     scheduling_rules(surroundings& all, const task_book& book, const broker& host,
-                     const line& input, const tools::scheduling::scheduler_options& options);
+                     const line& input, shared_limits& limits, const line* permit_line,
+                     const tools::scheduling::scheduler_options& options);
 
     // inputs
     void on_delivery(number which, const tools::scheduling::origin& from, const message& what,
                      bool is_probed);
     void on_poll_answered(std::size_t queue, std::uint32_t ready);
-    void on_probe_answered(std::size_t queue);
+    void on_fetch_answered(const tools::scheduling::action::fetch& request);
     void on_postponed(number which) { hand_.at(which).leave(); }
     void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
@@ -53,11 +56,13 @@ class scheduling_rules {
     void see(const tools::scheduling::task_event& event);
     void see(const auto&) const {}
 
-    /// The scheduler has no more actions.
+    /// Call it when the scheduler has no more actions.
+    void check_credit();
+    /// Nor is any of its timers due.
     void on_quiet();
     std::size_t consumer_count() const;
-    /// True if the task may pay one delivery count to keep its place.
-    bool may_requeue(number which) const;
+    /// True if a free slot is not enough to choose the next task.
+    bool must_poll() const { return options_.has_several_queues() || permit_line_ != nullptr; }
 
   private:
     struct held_task {
@@ -72,9 +77,12 @@ class scheduling_rules {
         bool is_suspect = false;
         /// It needs a slot that the worker could not reserve for it, and may take another task's.
         bool is_unplanned = false;
-        bool is_recognized = false; ///< as a task that runs here or is done
-        bool is_leaving = false;    ///< only its copy or its acknowledgement is left
-        bool is_refused = false;    ///< by the runner, so it goes back
+        /// Since the last check it has dropped out of a batch, after the worker had given credit.
+        bool has_left_batch = false;
+        bool is_from_search = false; ///< see pending_fetch
+        bool is_recognized = false;  ///< as a task that runs here or is done
+        bool is_leaving = false;     ///< only its copy or its acknowledgement is left
+        bool is_refused = false;     ///< by the runner, so it goes back
         bool is_unsettled = true;
         bool is_leased = false;
         bool is_running = false;
@@ -97,6 +105,12 @@ class scheduling_rules {
         /// Credit that a lost channel has given back, whatever the worker's room was.
         std::size_t regained_credit = 0;
     };
+    struct pending_fetch {
+        time_point sent_at = {};
+        std::size_t credit = 0; ///< tasks that it can still bring
+        /// It may be meant for the redelivery of a task that has had its slot.
+        bool is_search = false;
+    };
     struct queue_state {
         bool is_open = true;
         bool is_paused = false;
@@ -105,14 +119,16 @@ class scheduling_rules {
         time_point polled_at = never; ///< while the answer is outstanding
         bool is_slow = false;  ///< its last answer was, so the worker does not wait for the next
         bool is_empty = false; ///< at its last poll
-        time_point fetched_at = {};
-        time_point probed_at = {};
+        bool has_started_task = false;
+        std::size_t search_misses_left = 0;
+        pending_fetch fetch = {};
+        pending_fetch probe = {};
         time_point probe_ends_at = {};
     };
     using task_filter = std::function<bool(const held_task&)>;
 
+    void check_promises() const;
     void check_room(const held_task& added) const;
-    void check_idle_consumers() const;
     void check_idle_slots() const;
     void check_ready_task(std::size_t queue, time_point ready_at) const;
     void check_idle_slot(std::size_t queue, time_point ready_at) const;
@@ -122,16 +138,15 @@ class scheduling_rules {
     bool holds(const task_filter& is_wanted) const;
     /// The slots that tasks for which `counts` holds are in, or will need.
     std::size_t used_slot_count(const task_filter& counts) const;
+    /// The slots that the queue's credit and its waiting tasks will need.
+    std::size_t promised_slot_count(std::size_t queue) const;
+    bool occupies_room(const held_task& task) const;
+    bool is_suspect(std::uint64_t crash_count) const;
     bool has_unreserved_slot() const;
     bool has_suspect() const;
     bool may_go_back(const held_task& task) const;
     /// Such a queue has a consumer whatever the worker's room is.
-    bool needs_consumer(std::size_t queue) const;
-    /// Each of several queues has a consumer with its share of the prefetch.
-    bool divides_prefetch() const;
-    /// Such a queue has a consumer only while it is empty and a slot is spare.
-    bool has_idle_consumer(std::size_t queue) const;
-    bool is_for_backlog(const consumer_state& consumer) const;
+    bool is_pinned(std::size_t queue) const;
     bool came_unasked(const held_task& task) const;
     bool has_consumer(std::size_t queue) const;
     bool is_breaker_open(std::size_t queue) const;
@@ -141,6 +156,8 @@ class scheduling_rules {
     time_point served_since(std::size_t queue) const;
     /// The same, but not before the worker's last change, or before its rate allows a start.
     time_point may_start_since(std::size_t queue) const;
+    /// Since when the worker could have had a permit; in the future if it cannot.
+    time_point permitted_since() const;
 
     const timeline& time_;
     rule_coverage& coverage_;
@@ -148,6 +165,8 @@ class scheduling_rules {
     const task_book& book_;
     const broker& host_;
     const line& input_;
+    shared_limits& limits_;
+    const line* permit_line_;
     const tools::scheduling::scheduler_options& options_;
     std::map<number, held_task> hand_;
     std::map<std::size_t, consumer_state> consumers_;
@@ -156,7 +175,8 @@ class scheduling_rules {
     std::uint64_t started_count_ = 0; ///< for --max-tasks
     time_point started_at_ = {};
     time_point unplanned_start_at_ = {};
-    time_point task_seen_at_ = {}; ///< by a poll
+    time_point rate_used_until_ = {};
+    bool has_new_credit_ = false; ///< since the last check
     /// The last task to start was a suspect, so the worker takes one task at a time.
     bool expects_suspects_ = false;
     bool is_draining_ = false;

@@ -62,6 +62,9 @@ std::string describe(const worker_options& how) {
     add("queues", scheduling.weights.size());
     add("strict", scheduling.is_strict);
     add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
+    for (const auto& each : scheduling.shared_limits)
+        add(each.is_rate() ? "shared_rate" : "shared_jobs", each.count);
+    add("max_crashes", scheduling.retries.lost_run_count_max);
     add("breaker", scheduling.breaker_threshold);
     add("every_failure", scheduling.counts_every_failure);
     add("tasks", scheduling.task_count_max.value_or(0));
@@ -72,22 +75,24 @@ std::string describe(const worker_options& how) {
     return result;
 }
 
-worker::worker(surroundings& all, broker& host, task_book& book, worker_options options,
-               timeline::action on_death)
+worker::worker(surroundings& all, broker& host, task_book& book, shared_limits& limits,
+               worker_options options, timeline::action on_death)
     : all_(all),
       host_(host),
       book_(book),
+      limits_(limits),
       options_(std::move(options)),
       on_death_(std::move(on_death)),
       self_(all.time),
       input_(
           all, self_, host, [this] { on_open(); }, [this] { on_lost(); }, [this] { note_fault(); }),
       output_(all, self_, host, {}, {}, [this] { note_fault(); }),
+      permit_line_(connect_for_permits()),
       scheduler_(options_.scheduling),
       lifecycle_(scheduler_, options_.lifecycle, all.time.now()),
       end_judge_(all.time, options_.lifecycle, options_.scheduling),
       judge_(all, book, options_.scheduling, end_judge_),
-      rules_(all, book, host, input_, options_.scheduling),
+      rules_(all, book, host, input_, limits, permit_line_.get(), options_.scheduling),
       fetch_channels_(options_.scheduling.queue_count()) {
     open_children();
     if (options_.paused_queue)
@@ -174,6 +179,8 @@ void worker::carry_out() {
             *next);
     }
     is_busy_ = false;
+    rules_.check_credit();
+    request_permits();
     wake_at(scheduler_.deadline(), scheduler_armed_for_,
             [this] { scheduler_.on_deadline(self_.now()); });
     watch_lifecycle();
@@ -194,8 +201,8 @@ void worker::judge_quiet() {
 
 bool worker::takes_tasks() const {
     const auto is_cancelling = [](const auto& each) { return each.second.is_cancelling; };
-    return options_.scheduling.has_several_queues() || rules_.consumer_count() > 0 ||
-           request_count_ > 0 || std::ranges::any_of(consumers_, is_cancelling);
+    return rules_.must_poll() || rules_.consumer_count() > 0 || request_count_ > 0 ||
+           std::ranges::any_of(consumers_, is_cancelling);
 }
 
 bool worker::is_at_rest() const {
@@ -225,7 +232,7 @@ void worker::execute(const action::settle& what) {
     const bool is_valid = std::ranges::count(over.channels(), task.by.session) > 0;
     const auto which = what.delivery;
     const bool is_blocked = &over == &output_ && host_.has_alarm(); // perhaps beyond the exit
-    if (is_blocked || (what.requeues && (!options_.may_publish || rules_.may_requeue(which))))
+    if (is_blocked || (what.requeues && !options_.may_publish))
         book_.on_fault(task.what.task);
     if (unnamed_drop_count_ > 0 && !what.requeues && !task.has_run_or_copy) {
         --unnamed_drop_count_;

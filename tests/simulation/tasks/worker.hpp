@@ -49,8 +49,8 @@ std::string describe(const worker_options& how);
 class worker {
   public:
     /// `on_death`: a task has killed it, or it has ended.
-    worker(surroundings& all, broker& host, task_book& book, worker_options options,
-           timeline::action on_death);
+    worker(surroundings& all, broker& host, task_book& book, shared_limits& limits,
+           worker_options options, timeline::action on_death);
 
     void suspend(duration pause);
     /// Its process is about to go, in order or not.
@@ -68,7 +68,11 @@ class worker {
     void announce_pause(std::size_t queue, bool is_paused);
     /// Whoever read its stdout has gone.
     void lose_output();
-    line& any_line(dice& roll) { return roll.chance(60) ? input_ : output_; }
+    line& any_line(dice& roll) {
+        if (permit_line_ && roll.chance(30))
+            return *permit_line_;
+        return roll.chance(60) ? input_ : output_;
+    }
 
   private:
     using task_number = tools::scheduling::delivery_number;
@@ -149,6 +153,13 @@ class worker {
     void execute(const tools::scheduling::action::lease& what);
     void execute(const tools::scheduling::action::delete_lease& what);
 
+    // worker_permits.cpp
+    std::unique_ptr<line> connect_for_permits();
+    void request_permits();
+    void send_permit_request(tools::scheduling::permit_pool& pool,
+                             tools::scheduling::permit_request request);
+    void on_permits_lost();
+
     // worker_end.cpp
     void on_signal(int number);
     void on_stop();
@@ -162,11 +173,13 @@ class worker {
     surroundings& all_;
     broker& host_;
     task_book& book_;
+    shared_limits& limits_;
     worker_options options_;
     timeline::action on_death_;
     process self_;
     line input_;
     line output_;
+    std::unique_ptr<line> permit_line_; ///< only under a shared limit
     tools::scheduling::scheduler scheduler_;
     tools::scheduling::lifecycle lifecycle_;
     end_conduct end_judge_;
@@ -188,6 +201,7 @@ class worker {
     std::size_t unnamed_drop_count_ = 0;
     time_point scheduler_armed_for_ = never;
     time_point lifecycle_armed_for_ = never;
+    time_point permits_armed_for_ = never;
     bool is_reader_stalled_ = false; ///< for good
     bool is_lost_ = false;           ///< its connection, for good
     bool is_signalled_ = false;

@@ -183,8 +183,7 @@ void worker::execute(const action::fetch& what) {
     ++request_count_;
     const auto finish = [this, what](std::optional<std::uint32_t> ready) {
         --request_count_;
-        if (what.is_probe)
-            rules_.on_probe_answered(what.queue);
+        rules_.on_fetch_answered(what);
         scheduler_.on_fetched(what, ready, self_.now());
         carry_out();
     };

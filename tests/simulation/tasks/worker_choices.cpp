@@ -47,6 +47,23 @@ void stay_open(worker_options& own, dice& roll) {
     scheduling.prefetch = scheduling.slot_count * (prefetches ? roll.between(2, 8) : 1);
 }
 
+shared_limits::settings draw_shared_limits(worker_options& own, dice& roll) {
+    auto& scheduling = own.scheduling;
+    shared_limits::settings limits;
+    if (scheduling.prefetches())
+        return limits;
+    if (own.has_command && roll.chance(70)) {
+        limits.jobs = roll.between(1, 4);
+        scheduling.shared_limits.push_back({limits.jobs});
+    }
+    if (scheduling.batch_size == 1 && (limits.jobs == 0 || roll.chance(25))) {
+        limits.starts_per_second = roll.between(1, 10);
+        scheduling.shared_limits.push_back(
+            tools::scheduling::permits_for_rate(limits.starts_per_second, 1s));
+    }
+    return limits;
+}
+
 void draw_ends(worker_options& own, dice& roll, bool in_peace) {
     const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
     if (roll.chance(15))

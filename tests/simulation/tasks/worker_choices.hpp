@@ -11,6 +11,8 @@ void draw_scheduling(worker_options& own, dice& roll);
 void leave_out_command(worker_options& own, bool has_large_buffer);
 /// Likewise for --stay-open, with or without --prefetch.
 void stay_open(worker_options& own, dice& roll);
+/// --shared-jobs and --shared-rate, as far as its other options allow them.
+shared_limits::settings draw_shared_limits(worker_options& own, dice& roll);
 /// The ends that its options ask for.
 void draw_ends(worker_options& own, dice& roll, bool in_peace);
 /// What it lacks, or may not do.

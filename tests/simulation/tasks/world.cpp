@@ -21,6 +21,35 @@ namespace {
 
 constexpr std::uint32_t events_max = 200'000;
 
+constexpr std::array regression_seeds{
+    regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
+    regression{2073555003387302, "a postponed task whose ack was held back counted as held"},
+    regression{75902763616557, "a channel closed while the ack of a leased task waited"},
+    regression{12948, "a probe that failed late restarted the wait for a batch"},
+    regression{217498, "a probe's task released the slot that was reserved for a fetch"},
+    regression{321397, "crashes multiplied the tasks that made way for a suspect"},
+    regression{385152, "a fetch used up --max-tasks although a higher task was waiting"},
+    regression{226554, "a task that needed a turn hid a delayed one from the room"},
+    regression{8123185517, "a queue still counted as empty after its consumer had got a task"},
+    regression{8123399605, "a failed poll counted as an empty queue after the reconnect"},
+    regression{9123091000, "the simulation expected an id when a body was dropped"},
+    regression{9123432263, "the same, with several queues"},
+    regression{9123210075, "a new consumer's delivery was taken as proof of older acks"},
+    regression{2438856272364859, "a task that timed out after its run was rerun for ever"},
+    regression{14515, "a fetch filled the batch of a task that had to run alone"},
+    regression{8636, "the same, when its permit had just become free"},
+    regression{37722, "a polled queue used the prefetch that consumers had been given"}};
+/// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
+constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
+
+std::string describe_traits(const tools::queue_traits& traits) {
+    if (!traits.is_complete)
+        return "has unknown traits";
+    return std::string(traits.is_quorum ? "is quorum" : "is classic") +
+           (traits.is_auto_delete ? ", auto-delete" : "") + (traits.expires ? ", expiring" : "") +
+           (traits.has_single_active_consumer ? ", single active" : "");
+}
+
 /// Workers, their tasks and all that befalls them.
 class task_world {
   public:
@@ -66,18 +95,21 @@ class task_world {
             tasks::add_short_backlog(plans, roll, all_.time.now(), 8 * scheduling.prefetch);
         if (tasks::are_short(plans, scheduling.retries.delays))
             scheduling.polling = {}; // the real intervals are affordable
-        if (seed % 11 < 5) // a worker probes its empty queues only until it subscribes to them
-            scheduling.polling.subscribe_after = 1min;
         book_ = std::make_unique<tasks::task_book>(all_,
                                                    options_.has_command ? plans : as_bodies(plans));
         const bool has_pause = seed % 7 == 4;
         const auto is_deadly = &tasks::task_plan::is_deadly;
         is_calm_ = fault_count_ == 0 && !has_pause && std::ranges::none_of(plans, is_deadly) &&
                    (options_.has_command || options_.stumble_percent == 0);
-        host_ = std::make_unique<tasks::broker>(
-            all_.time, *book_,
-            tasks::broker::settings{options_.counts_deliveries, roll.chance(50), ack_deadline,
-                                    draw_rung_time_max(), draw_traits()});
+        tasks::broker::settings site{roll.chance(50), ack_deadline, draw_rung_time_max(),
+                                     draw_traits()};
+        tasks::shared_limits::settings limits;
+        if (std::ranges::count(unvaried_seeds, seed, &regression::seed) == 0)
+            vary(dice{~seed}, site.traits, limits);
+        for (const auto& each : site.traits)
+            all_.tell("a queue", describe_traits(each));
+        host_ = std::make_unique<tasks::broker>(all_.time, *book_, site);
+        limits_ = std::make_unique<tasks::shared_limits>(all_, *host_, limits);
         std::vector<std::string> rungs;
         for (const auto each : tools::with_delay_queue_times(scheduling.retries.delays.times)) {
             rungs.push_back(tasks::rung_of(each));
@@ -141,6 +173,38 @@ class task_world {
         return result;
     }
 
+    /// These choices have their own generator, so they leave the other ones of a seed as they are.
+    void vary(dice roll, std::vector<tools::queue_traits>& traits,
+              tasks::shared_limits::settings& limits) {
+        auto& scheduling = options_.scheduling;
+        const bool is_quorum =
+            roll.chance(80) && std::ranges::none_of(traits, &tools::queue_traits::is_auto_delete);
+        // Few seeds have a prefetch, and they should also mix consumers with polled queues.
+        const bool is_restricted = roll.chance(scheduling.prefetches() ? 40 : 15);
+        options_.counts_deliveries = is_quorum;
+        for (auto& each : traits) {
+            each.is_quorum = false;
+            const bool is_plain = each == tools::queue_traits{};
+            each.is_complete = !(is_restricted && is_plain && roll.chance(60));
+            each.is_quorum = is_quorum && each.is_complete;
+        }
+        if (roll.chance(30))
+            scheduling.retries.lost_run_count_max =
+                roll.chance(70) ? roll.between(1, 2) : roll.between(4, 6);
+        if (roll.chance(8))
+            limits = draw_shared_limits(options_, roll);
+        if (scheduling.has_several_queues() && roll.chance(5)) { // long enough for a probe
+            const std::size_t queue = roll.below(traits.size());
+            plan(roll.between(duration{0}, duration{2s}),
+                 [this, queue] { lose_leader(queue, 50s); });
+        }
+    }
+
+    void lose_leader(std::size_t queue, duration time) {
+        all_.tell("queue " + std::to_string(queue), "loses its leader");
+        host_->make_unavailable(queue, time);
+    }
+
     /// What befalls the broker even when no worker crashes, stops or loses a connection.
     void draw_troubles() {
         auto& roll = all_.roll;
@@ -152,11 +216,8 @@ class task_world {
                 host_->raise_alarm(time);
             });
         if (roll.chance(20))
-            plan(draw_time() / 4,
-                 [this, queue = roll.below(options_.scheduling.queue_count()), time = draw_time()] {
-                     all_.tell("queue " + std::to_string(queue), "loses its leader");
-                     host_->make_unavailable(queue, 3 * time);
-                 });
+            plan(draw_time() / 4, [this, queue = roll.below(options_.scheduling.queue_count()),
+                                   time = draw_time()] { lose_leader(queue, 3 * time); });
     }
 
     /// Workers that start meanwhile find the queue paused.
@@ -223,7 +284,7 @@ class task_world {
         if (all_.log.printing())
             all_.tell(own.name, describe(own));
         workers_[number] =
-            std::make_unique<tasks::worker>(all_, *host_, *book_, own, [this, number] {
+            std::make_unique<tasks::worker>(all_, *host_, *book_, *limits_, own, [this, number] {
                 all_.time.after(0s, [this, number] { kill(number); });
             });
     }
@@ -333,6 +394,7 @@ class task_world {
     tasks::worker_options options_;
     std::unique_ptr<tasks::task_book> book_;
     std::unique_ptr<tasks::broker> host_;
+    std::unique_ptr<tasks::shared_limits> limits_;
     std::vector<std::unique_ptr<tasks::worker>> workers_;
     std::uint64_t fault_count_ = 0;
     time_point planned_until_;
@@ -351,21 +413,7 @@ outcome run(std::uint64_t seed, bool tracing) {
 }
 
 std::span<const regression> regressions() {
-    static constexpr std::array found{
-        regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
-        regression{2073555003387302, "a postponed task whose ack was held back counted as held"},
-        regression{75902763616557, "a channel closed while the ack of a leased task waited"},
-        regression{12948, "a probe that failed late restarted the wait for a batch"},
-        regression{217498, "a probe's task released the slot that was reserved for a fetch"},
-        regression{321397, "crashes multiplied the tasks that made way for a suspect"},
-        regression{385152, "a fetch used up --max-tasks although a higher task was waiting"},
-        regression{226554, "a task that needed a turn hid a delayed one from the room"},
-        regression{8123185517, "a queue still counted as empty after its consumer had got a task"},
-        regression{8123399605, "a failed poll counted as an empty queue after the reconnect"},
-        regression{9123091000, "the simulation expected an id when a body was dropped"},
-        regression{9123432263, "the same, with several queues"},
-        regression{2438856272364859, "a task that timed out after its run was rerun for ever"}};
-    return found;
+    return regression_seeds;
 }
 
 } // namespace taskwire::simulation
