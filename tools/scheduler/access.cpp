@@ -1,8 +1,6 @@
 #include <scheduler/access.hpp>
 
 #include <algorithm>
-#include <cstdint>
-#include <numeric>
 
 namespace taskwire::tools::scheduling {
 
@@ -28,16 +26,11 @@ pinned_consumer single_active_access(const scheduler_options& options, const que
     return result;
 }
 
-std::size_t prefetch_share(const scheduler_options& options, std::uint32_t weight) {
-    return options.prefetch * weight /
-           std::accumulate(options.weights.begin(), options.weights.end(), std::size_t{0});
-}
-
 /// True if each of several queues can keep the worker busy with its own share of the prefetch.
 bool can_divide_prefetch(const scheduler_options& options) {
     constexpr std::size_t buffered_share_min = 8; // a smaller one is slower than fetching
     return !options.is_strict && !options.limits_starts() && options.batch_size == 1 &&
-           prefetch_share(options, std::ranges::min(options.weights)) >=
+           options.prefetch_share(std::ranges::min(options.weights)) >=
                (options.has_buffer_slots ? buffered_share_min : options.slot_count);
 }
 
@@ -50,7 +43,7 @@ queue_access choose_access(const scheduler_options& options, std::size_t queue,
         return single_active_access(options, traits);
     if (options.fetches_on_demand()) {
         if (!needs_consumer(traits) && can_divide_prefetch(options))
-            return standing_consumers{1, prefetch_share(options, options.weights[queue])};
+            return standing_consumers{1, options.prefetch_share(options.weights[queue])};
         // An auto-delete queue that never has a consumer is not deleted.
         return fetching{traits.expires ? pinned : none};
     }

@@ -17,7 +17,7 @@ struct queue_capacity {
     std::uint64_t running = 0;   // slots
     std::uint64_t held = 0;      // tasks that have not started
     std::uint64_t incoming = 0;  // tasks that are being fetched
-    std::uint64_t run_limit = 0; // further runs that its breaker allows
+    std::uint64_t run_limit = 0; // further runs that its breaker and its share allow
     std::uint64_t batch_size = 1;
     /// When the held tasks start even if their batch is not full; `never` if none is waiting.
     time_point batch_due_at = never;

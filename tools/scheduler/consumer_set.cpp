@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cassert>
 #include <span>
+#include <utility>
 
 namespace taskwire::tools::scheduling {
 
@@ -47,9 +48,11 @@ void consumer_set::plan(const capacity& room, bool is_connected) {
         plan_queue(queue, room, is_connected);
 }
 
-void consumer_set::on_settlements_sent() {
+bool consumer_set::on_settlements_sent() {
+    bool has_waited = false;
     for (consumer_state& each : consumers_)
-        each.settling = 0;
+        has_waited |= std::exchange(each.settling, 0) > 0 && each.phase == consumer_phase::idle;
+    return has_waited;
 }
 
 void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
@@ -79,7 +82,9 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
     }
     for (std::size_t number = of.first; number < of.first + of.count; ++number) {
         consumer_state& each = consumers_[number];
-        const bool is_free = each.phase == consumer_phase::idle && each.unsettled == 0;
+        // Its next delivery proves to task_history that the broker has its earlier settlements.
+        const bool is_free =
+            each.phase == consumer_phase::idle && each.unsettled + each.settling == 0;
         if (!is_free || !is_connected || !is_usable(number))
             continue;
         if (left == 0 && !must_stay(number, room))
@@ -121,12 +126,10 @@ bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
            std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
 }
 
-std::size_t consumer_set::credit(std::size_t queue) const {
+bool consumer_set::is_listening(std::size_t queue) const {
     const queue_state& of = queues_[queue];
-    std::size_t result = 0;
-    for (const consumer_state& each : std::span(consumers_).subspan(of.first, of.count))
-        result += each.is_listening() ? each.credit() : 0;
-    return result;
+    return std::ranges::any_of(std::span(consumers_).subspan(of.first, of.count),
+                               &consumer_state::is_listening);
 }
 
 bool consumer_set::is_quiet(const capacity& room) const {

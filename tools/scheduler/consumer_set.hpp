@@ -30,7 +30,8 @@ class consumer_set {
     std::optional<std::size_t> on_delivery(std::size_t consumer);
     /// A delivery is about to be settled. plan() must come before the settlement is sent.
     void on_settling(std::size_t consumer);
-    void on_settlements_sent();
+    /// Returns true if a consumer has waited for them to start again.
+    bool on_settlements_sent();
     /// The broker has taken a delivery back.
     void on_claim_lost(std::size_t consumer);
     void on_unsubscribed(std::size_t consumer) {
@@ -41,9 +42,7 @@ class consumer_set {
     void plan(const capacity& room, bool is_connected);
 
     /// True if the broker would deliver the queue's next task to one of these consumers.
-    bool is_listening(std::size_t queue) const { return credit(queue) > 0; }
-    /// How many more tasks the broker may deliver to them.
-    std::size_t credit(std::size_t queue) const;
+    bool is_listening(std::size_t queue) const;
     /// True if the consumer will not be cancelled now, whatever happens to its tasks.
     bool must_stay(std::size_t consumer, const capacity& room) const;
     /// True if no task is on its way, except to consumers that must stay.

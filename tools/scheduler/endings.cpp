@@ -29,12 +29,12 @@ void scheduler::complete(task& which, task_end end, run_result result,
     state::completing attempt{which.slot(), end, std::move(result), !copies.empty()};
     if (const auto& output = attempt.result.output)
         attempt.bytes = output->bytes.size() + (output->next_tasks.size() + 1) * message_overhead;
+    attempt.is_stalled = !attempt.slot; // it fails because its results were refused
     if (may_leave_slot(which, attempt)) {
         leave_slot(which);
         attempt.slot.reset();
-    }
-    if (!attempt.slot)
         attempt.stalls_at = now_ + unconfirmed_time_max;
+    }
     enter(which, std::move(attempt));
     const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
     publish(which, std::move(copies), is_hurried ? deadlines_after_stop() : outbox::deadlines{});

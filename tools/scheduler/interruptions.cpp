@@ -45,20 +45,23 @@ void scheduler::on_claim_lost(task& which) {
     abandon(which, task_outcome::redelivered);
 }
 
+/// Without a drain or a shared limit, the worker gets them back like any other task.
 void scheduler::fetch_redeliveries() {
+    const bool has_shared_limit = !options_.shared_limits.empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
         redelivery_search& search = queues_[queue].search;
         if (!actions_.is_due(search.due_at(), now_))
             continue;
         const auto lacks_claim = [queue](const auto& entry) {
             const task& each = entry.second;
-            return each.queue() == queue && each.is_active() && !each.is_held_by_broker() &&
-                   !each.abandoned_as;
+            return each.queue() == queue && each.is_active() && each.started_at &&
+                   !each.is_held_by_broker() && !each.abandoned_as;
         };
-        const bool awaits_finished = !drain_.is_on && history_.finished().has_any(queue, now_);
+        const bool awaits_finished =
+            has_shared_limit && !drain_.is_on && history_.finished().has_any(queue, now_);
         if (std::ranges::none_of(tasks_, lacks_claim) && !awaits_finished)
             search.stop();
-        else if (poller_.fetch_without_room(queue, now_))
+        else if ((has_shared_limit || drain_.is_on) && poller_.fetch_without_room(queue, now_))
             search.set_fetching(true);
     }
 }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <numeric>
 #include <optional>
 #include <vector>
 
@@ -63,6 +64,9 @@ struct scheduler_options {
     bool has_drain_timeout = false; // it bounds the outbox after a stop, too
 
     std::size_t queue_count() const { return weights.size(); }
+    std::size_t prefetch_share(std::uint32_t weight) const {
+        return prefetch * weight / std::accumulate(weights.begin(), weights.end(), std::size_t{0});
+    }
     /// True if it takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
     /// True if more than a free slot is needed to start a task.

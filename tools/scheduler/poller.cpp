@@ -155,9 +155,7 @@ void poller::plan(const capacity& room, time_point now) {
         if (consumers_.is_listening(queue) || own.needs_turn)
             postpone(of.probe_at, options_.polling.probe, now);
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
-        std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
-        if (std::holds_alternative<standing_consumers>(of.access))
-            taken += consumers_.credit(queue);
+        const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
         const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
         slots_[queue] = {.occupied = own.running + runs};
         of.gap = saturating_sub(runs * own.batch_size, taken);
@@ -178,23 +176,17 @@ void poller::plan(const capacity& room, time_point now) {
         }
         return;
     }
-    refresh_counts(measure_demand(room, task_limit, now), now);
+    const bool has_demand = measure_demand(room, task_limit, now);
+    refresh_counts(has_demand, now);
     if (awaits_poll(now))
         return;
     const std::uint64_t probe_count = send_probes(room, std::min(free_count, task_limit), now);
     free_count -= probe_count;
     if (free_count > 0)
         selector_.select(slots_, free_count);
-    task_limit -= probe_count;
-    send_fetches(room, task_limit, now);
-    for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        const std::uint64_t granted = slots_[queue].granted;
-        assert(granted <= free_count);
-        free_count -= granted;
-        task_limit =
-            saturating_sub(task_limit, sources_[queue].gap + granted * options_.batch_size);
-    }
-    serve_federation(room, std::min(free_count, task_limit), now);
+    send_fetches(room, task_limit - probe_count, now);
+    if (!has_demand && !is_fetching(now) && (!options_.is_strict || now < counts_expire_at_))
+        serve_federation(room, std::min(free_count, task_limit), now);
 }
 
 bool poller::fetch_without_room(std::size_t queue, time_point now) {

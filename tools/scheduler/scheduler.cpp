@@ -31,6 +31,8 @@ scheduler::scheduler(const scheduler_options& options)
 /// Every input ends here. The order matters: a consumer is cancelled before an acknowledgement
 /// gives it new credit, and a partial batch starts only if the poller cannot add to it.
 void scheduler::update() {
+    if (!options_.shared_limits.empty())
+        measure_room(); // frees the permits of runs that have ended
     dispatch(false);
     do {
         measure_room();
@@ -45,7 +47,7 @@ void scheduler::update() {
         if (is_connected_)
             poller_.plan(room_, now_);
     } while (dispatch(true));
-    if (is_connected_ && (drain_.is_on || !options_.shared_limits.empty()))
+    if (is_connected_)
         fetch_redeliveries();
     assert(unconfirmed_.stalled_count <= unconfirmed_.count);
     assert(returning_count_ + unconfirmed_.count + slots_.busy_count() <= tasks_.size());
@@ -64,7 +66,8 @@ bool scheduler::awaits_quiet() {
 }
 
 void scheduler::send_settlements() {
-    consumers_.on_settlements_sent();
+    if (consumers_.on_settlements_sent())
+        actions_.wake_at(now_);
     acks_.flush();
 }
 
@@ -85,13 +88,14 @@ void scheduler::measure_room() {
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
         const queue_state& of = queues_[queue];
         const std::size_t running = slots_.busy_count(queue);
+        const task* const first = of.waiting.empty() ? nullptr : &tasks_.at(of.waiting.front());
         room_.queues[queue] = {
             .running = running,
             .held = of.waiting.size() + of.delayed_count,
             .incoming = poller_.incoming(queue, now_),
-            .run_limit = of.is_paused ? 0 : of.failures.run_limit(running, now_),
-            .batch_size = batch_size(queue),
-            .batch_due_at = of.waiting.empty() ? never : batch_due_at(tasks_.at(of.waiting[0])),
+            .run_limit = run_limit(queue),
+            .batch_size = first == nullptr || may_share_run(*first) ? batch_size(queue) : 1,
+            .batch_due_at = first == nullptr ? never : batch_due_at(*first),
             .needs_turn = needs_turn(queue),
             // A copy that is on its way to the queue could cross the cancel.
             .is_halted = drain_.is_on || of.is_paused || of.failures.is_open() ||
@@ -103,11 +107,22 @@ void scheduler::measure_room() {
     shared_.limit_room(room_, poller_, is_connected_, now_);
 }
 
+std::uint64_t scheduler::run_limit(std::size_t queue) const {
+    const queue_state& of = queues_[queue];
+    const std::size_t running = slots_.busy_count(queue);
+    const std::uint64_t limit = of.is_paused ? 0 : of.failures.run_limit(running, now_);
+    if (!is_prefetch_divided_ || !std::holds_alternative<fetching>(of.access))
+        return limit;
+    return std::min(limit,
+                    saturating_sub(options_.prefetch_share(options_.weights[queue]), running));
+}
+
 // --- commands and answers that only change the room
 
 void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_point now) {
     now_ = now;
     queues_[queue].access = choose_access(options_, queue, traits);
+    is_prefetch_divided_ |= std::holds_alternative<standing_consumers>(queues_[queue].access);
     queues_[queue].is_quorum = traits.is_quorum;
     consumers_.set_access(queue, queues_[queue].access);
     poller_.set_access(queue, queues_[queue].access, traits, now);

@@ -175,6 +175,7 @@ class scheduler {
     bool awaits_quiet();
     void send_settlements();
     void measure_room();
+    std::uint64_t run_limit(std::size_t queue) const;
     void on_timer(task& of, timer_name name);
     void enter(task& which, task_state next);
     void leave_state(const task& which);
@@ -282,6 +283,7 @@ class scheduler {
     drain_state drain_;
     bool is_connected_ = false;
     bool has_unlimited_timeout_ = false;
+    bool is_prefetch_divided_ = false; // so a polled queue may use only its own share
     bool has_connection_ended_ = false;
     std::uint64_t started_count_ = 0;
     std::uint64_t delayed_count_ = 0;

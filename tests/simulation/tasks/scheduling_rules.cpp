@@ -32,6 +32,8 @@ constexpr auto slow_answer = 200ms;
 constexpr auto permit_time_max = 2s;
 /// After a lost connection, a worker leaves the permits to those that reclaim theirs.
 constexpr auto reclaim_time = 5s;
+/// How long a task may await the confirms of its results without a slot.
+constexpr auto unconfirmed_time_max = 200ms;
 /// A search for a redelivery may move so many other tasks to the end of their queue.
 constexpr std::size_t search_misses_max = 3;
 /// The round trips between a change in the broker and the start of a task.
@@ -114,6 +116,11 @@ void scheduling_rules::on_fetch_answered(const action::fetch& request) {
         queue.probe_ends_at = std::min(queue.probe_ends_at, time_.now());
 }
 
+void scheduling_rules::on_result_refused(number which) {
+    held_task& task = hand_.at(which);
+    task.held_up_at = std::min(task.held_up_at, time_.now());
+}
+
 void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
     if (permit_line_ != nullptr)
         limits_.on_run_ended(permit_line_->session(), slot);
@@ -141,7 +148,7 @@ void scheduling_rules::on_claims_lost(const std::optional<origin>& from) {
         if (each.from.consumer)
             ++consumers_.at(*each.from.consumer).regained_credit;
     }
-    for (std::size_t queue = 0; permit_line_ != nullptr && queue < queues_.size(); ++queue)
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
         if (queues_[queue].has_started_task && (!from || from->queue == queue))
             queues_[queue].search_misses_left = search_misses_max;
     active_at_ = time_.now();
@@ -207,7 +214,8 @@ void scheduling_rules::see(const action::poll& what) {
 void scheduling_rules::see(const action::fetch& what) {
     const auto& traits = host_.traits(what.queue);
     queue_state& queue = queues_[what.queue];
-    const bool is_search = queue.search_misses_left > 0 && what.count == 1 && !what.is_probe;
+    const bool is_search = (permit_line_ != nullptr || is_draining_) &&
+                           queue.search_misses_left > 0 && what.count == 1 && !what.is_probe;
     check(!is_draining_ || is_search, "a worker that drains fetches nothing");
     check(!queue.is_paused || is_search, "nothing is fetched from a paused queue");
     check(!traits.has_single_active_consumer, "no fetch bypasses a single active consumer");
@@ -242,6 +250,7 @@ void scheduling_rules::see(const action::run& what) {
     if (host_.traits(first.from.queue).has_single_active_consumer)
         coverage_.count(rule::single_active_consumer);
     if (!first.slot) { // else its command could not be started, and is tried again
+        check_held_up_results();
         rate_used_until_ = std::max(rate_used_until_, time_.now()) +
                            options_.rate.interval * (std::ssize(what.batch) + 1);
         if (permit_line_ != nullptr)
@@ -267,8 +276,9 @@ void scheduling_rules::see(const action::run& what) {
         started.is_suspect = expects_suspects_;
         started.slot = what.slot;
         started.started_at = time_.now();
-        // In a drain, a task that came unasked waits for no turn.
-        started.is_unplanned = is_unplanned || (is_draining_ && came_unasked(started));
+        // A task that came unasked waits for no turn in a drain, or if it has to run alone.
+        started.is_unplanned =
+            is_unplanned || ((is_draining_ || started.is_suspect) && came_unasked(started));
         if (started.is_unplanned)
             unplanned_start_at_ = time_.now();
     }
@@ -287,6 +297,8 @@ void scheduling_rules::see(const action::terminate& what) {
 void scheduling_rules::see(const action::publish& what) {
     held_task& task = hand_.at(what.task);
     task.has_results = what.message.result != nullptr;
+    if (task.has_results && options_.prefetches())
+        task.held_up_at = std::min(task.held_up_at, time_.now() + unconfirmed_time_max);
     if (what.message.to != tools::scheduling::destination::work_queue)
         return;
     if (!may_go_back(task))
@@ -325,7 +337,7 @@ void scheduling_rules::see(const tools::scheduling::task_event& event) {
     using enum tools::scheduling::event_kind;
     if (event.kind == over)
         for (auto& [which, each] : hand_)
-            each.is_over |= each.slot && !each.is_running &&
+            each.is_over |= (each.slot || each.held_up_at != never) && !each.is_running &&
                             (event.task_id.empty() || std::to_string(each.task) == event.task_id);
     if (event.kind != runs_already && event.kind != known_as_done)
         return;
@@ -405,7 +417,10 @@ void scheduling_rules::check_room(const held_task& added) const {
 
 void scheduling_rules::check_idle_slots() const {
     const auto is_running = [](const held_task& each) { return each.slot.has_value(); };
-    if (used_slot_count(is_running) >= options_.slot_count)
+    const auto is_held_up = [this](const held_task& each) {
+        return !each.slot && each.held_up_at <= time_.now();
+    };
+    if (used_slot_count(is_running) + used_slot_count(is_held_up) >= options_.slot_count)
         return;
     const bool is_unreserved = has_unreserved_slot();
     for (const auto& [which, each] : hand_)
@@ -469,6 +484,18 @@ void scheduling_rules::check_strict_order(std::size_t queue) const {
             coverage_.check(rule::strict_order,
                             host_.ready_since(higher, options_.batch_size) > known_until);
     }
+}
+
+/// A further task starts now. A worker that was suspended has not seen the time pass.
+void scheduling_rules::check_held_up_results() const {
+    const auto tasks = hand_ | std::views::values;
+    const auto held_up = std::ranges::count_if(tasks, [this](const held_task& each) {
+        return !each.is_over && each.held_up_at < time_.now();
+    });
+    if (options_.prefetches() && input_.awake_since() < time_.now())
+        check(std::cmp_less(held_up + std::ranges::count(tasks, true, &held_task::is_running),
+                            options_.slot_count),
+              "a task whose result is refused or held up occupies a slot");
 }
 
 /// A task that was taken for a slot starts at once, unless it has to fill a batch or to give way.

@@ -34,6 +34,7 @@ class scheduling_rules {
     void on_poll_answered(std::size_t queue, std::uint32_t ready);
     void on_fetch_answered(const tools::scheduling::action::fetch& request);
     void on_postponed(number which) { hand_.at(which).leave(); }
+    void on_result_refused(number which);
     void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
@@ -90,6 +91,8 @@ class scheduling_rules {
         bool is_over = false; ///< its acknowledgement may still wait for a cancel
         std::optional<std::size_t> slot = {};
         time_point started_at = never;
+        /// From then on its results count as held up, until the task is over.
+        time_point held_up_at = never;
 
         bool is_waiting() const { return !slot && !is_leaving && !is_recognized; }
         void leave() {
@@ -133,6 +136,7 @@ class scheduling_rules {
     void check_ready_task(std::size_t queue, time_point ready_at) const;
     void check_idle_slot(std::size_t queue, time_point ready_at) const;
     void check_strict_order(std::size_t queue) const;
+    void check_held_up_results() const;
     void check_start(const held_task& task) const;
 
     bool holds(const task_filter& is_wanted) const;

@@ -171,11 +171,11 @@ worker::task_channel worker::channel_for(const action::fetch& what) {
     task_channel& usual = fetch_channels_[what.queue];
     if (over.session() == 0)
         return {&over};
-    if (what.is_probe || what.uses_consumer)
-        return {&over, over.open_channel(), {what.queue, {}, ++last_number_}, what.uses_consumer};
+    if (what.is_probe)
+        return {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
     if (usual.session == 0)
         usual = {&over, over.open_channel(), {what.queue, {}, ++last_number_}};
-    return usual;
+    return {usual.over, usual.session, usual.from, what.uses_consumer};
 }
 
 /// Without a leader a probe fails after a while, and any other fetch costs the connection.

@@ -23,7 +23,7 @@ void draw_scheduling(worker_options& own, dice& roll) {
     }
     scheduling.prefetch = scheduling.slot_count * scheduling.batch_size;
     if (roll.chance(97)) // the real intervals make a long seed ten times as expensive
-        scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s};
+        scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s, .federation = 2min};
 }
 
 void leave_out_command(worker_options& own, bool has_large_buffer) {
