@@ -130,10 +130,27 @@ class Lifetime(StayOpenCase):
 
     def test_the_processes_of_a_child_end_with_it(self):
         self.given(b"kill -9 $$", b"true")
-        out, _ = self.serve("--retry", "none", "--kill-after", "500ms", "--shell",
-                            "trap '' TERM; sleep 100 >&- 2>&- & echo $!; " + loop(f"eval $body; {DONE}")[1], expect=1)
+        out, err = self.serve("--retry", "none", "--kill-after", "500ms", "--shell",
+                              "trap '' TERM; sleep 100 >&- 2>&- & echo $!; " + loop(f"eval $body; {DONE}")[1], expect=1)
         self.assertIn("signal 9", self.failure()["task-error"])
         self.assertEqual([is_running(int(pid)) for pid in out.split()], [False, False])
+        self.assertEqual(err.count("terminating the processes"), 2, err)
+
+    def test_the_processes_of_a_child_may_finish_after_its_clean_exit(self):
+        self.given(b"task")
+        stored = os.path.join(self.folder.name, "stored")
+        _, err = self.serve("--kill-after", "1h", "--shell", f"{loop(DONE)[1]}; (sleep 2; touch {stored}) &")
+        self.assertTrue(os.path.exists(stored))
+        self.assertRegex(err, r"\A1 ok, 0 failed")
+
+    def test_a_failure_or_a_hurried_stop_does_not_wait_for_them(self):
+        self.declare()
+        for options, status in (([], 3), (["--drain-timeout", "1s"], 0)):
+            with self.subTest(status=status):
+                self.publish(b"task")
+                out, _ = self.serve("--kill-after", "1h", *options, "--shell",
+                                    f"sleep 100 >&- 2>&- & echo $!; {loop(DONE)[1]}; exit {status}")
+                self.assertFalse(is_running(int(out)))
 
     def test_a_child_that_exits_between_tasks_costs_nothing(self):
         self.given(*[b"task"] * 30)

@@ -27,6 +27,7 @@ using output_sink = std::function<void(output_stream, std::string_view)>;
 enum class child_notice {
     stopped,     // by a signal: it goes on only after another one
     unreachable, // it has become another user, whom we may not send signals
+    outlived,    // by processes of its session, which are now terminated
 };
 
 /// The process to run for one task.
@@ -48,7 +49,8 @@ struct child_spec {
     input_pipe* input = nullptr;
     std::function<void()> on_stdout_end = {}; // even if the child lives on
     std::function<void()> on_exit = {};       // even if its output and its session have not ended
-    /// What is left of its session after its exit and its output is terminated.
+    /// What is left of its session after its exit and its output is terminated. After exit status
+    /// 0, it first gets kill_after to finish.
     bool ends_session = false;
 };
 

@@ -19,6 +19,13 @@ bool is_executable(const std::string& path) {
     return ::access(path.c_str(), X_OK) == 0;
 }
 
+bool has_succeeded(pid_t uncollected) {
+    siginfo_t end{};
+    return ::waitid(P_PID, static_cast<id_t>(uncollected), &end, WEXITED | WNOHANG | WNOWAIT) ==
+               0 &&
+           end.si_code == CLD_EXITED && end.si_status == 0;
+}
+
 } // namespace
 
 /// Without an executor to run the handlers, this is the last chance to collect the process.
@@ -114,9 +121,23 @@ void child::process::finish_if_complete() {
     if (!is_complete())
         return;
     if (spec_.ends_session && stopping_ == stopping::no && !members_of(pid_).empty())
-        return terminate();
+        return end_session();
     collect();
     tell();
+}
+
+/// The child stays uncollected meanwhile, so that terminate() can cut the wait short.
+void child::process::end_session() {
+    if (!has_succeeded(pid_) ||
+        clock::now() >= started_at_ + result_.wall_time + spec_.kill_after) {
+        tell_of(child_notice::outlived);
+        return terminate();
+    }
+    wait_timer_.expires_after(poll_interval_.next());
+    wait_timer_.async_wait([self = self_.lock()](const asio::error_code& error) {
+        if (!error)
+            self->finish_if_complete();
+    });
 }
 
 /// The process has ended or was sent KILL, so this does not block for long.

@@ -78,6 +78,7 @@ class child::process {
     output_pipe::sink sink_of(const output_pipe& pipe);
     void leave(output_pipe& pipe);
     void finish_if_complete();
+    void end_session();
     void collect();
     void explain_exec_failure(int error);
     void end_by(int signal);

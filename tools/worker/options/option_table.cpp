@@ -77,7 +77,9 @@ option_group task_options(worker_options& out, raw_options& raw) {
           "Fail a task that runs longer (default: no limit)",
           "The command is terminated, and the task is retried. 0 means no limit."},
          {"--kill-after", takes::time(out.kill_after),
-          "Time between TERM and KILL when a command is terminated"},
+          "Time between TERM and KILL when a command is terminated",
+          "With --stay-open, it is also how long a child may take to exit, and how long the "
+          "processes that it leaves behind may take to finish."},
          {"--ack-deadline", takes::time(out.ack_deadline), "The broker's consumer_timeout",
           "Set it if your broker uses another value. RabbitMQ 4.3 needs it only for some tasks "
           "of a worker with several queues, --batch or a shared limit."},

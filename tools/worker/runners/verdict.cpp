@@ -70,6 +70,9 @@ std::string describe(child_notice what, pid_t command) {
                            command);
     case child_notice::unreachable:
         return "its command is running as another user, and cannot be terminated";
+    case child_notice::outlived:
+        return "terminating the processes that the child has left behind; they get --kill-after "
+               "to finish if it exits with status 0";
     }
     return {};
 }
