@@ -18,7 +18,8 @@ taskwire_proto_test(recovery EXHAUSTIVE recovery_test.cpp left_out_test.cpp refu
 taskwire_proto_test(legality legality_test.cpp)
 taskwire_proto_test(handshake handshake_test.cpp tune_test.cpp heartbeat_test.cpp)
 target_compile_definitions(test_proto_handshake PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
-taskwire_proto_test(channel channel_test.cpp request_test.cpp close_test.cpp)
+taskwire_proto_test(channel channel_test.cpp request_test.cpp close_test.cpp
+    pending_settlements_test.cpp)
 taskwire_proto_test(publish publish_test.cpp confirm_test.cpp return_test.cpp)
 taskwire_proto_test(consume consume_test.cpp cancel_test.cpp content_test.cpp bulk_test.cpp
     fault_test.cpp limit_test.cpp)

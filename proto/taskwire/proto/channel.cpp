@@ -169,6 +169,13 @@ void channel::note_got(bool no_ack, std::uint64_t delivery_tag) {
 
 void channel::note_consumer(std::string_view consumer_tag, bool no_ack) {
     consumers_.insert_or_assign(std::string{consumer_tag}, consumer{++last_consumer_, no_ack});
+    pending.on_consumer();
+}
+
+std::optional<std::string_view> channel::newest_consumer() const {
+    const auto found = std::ranges::max_element(
+        consumers_, {}, [](const auto& each) { return each.second.number; });
+    return found == consumers_.end() ? std::nullopt : std::optional<std::string_view>(found->first);
 }
 
 void channel::forget_consumer(std::string_view consumer_tag) {

@@ -14,6 +14,7 @@
 #include <taskwire/proto/ledger.hpp>
 #include <taskwire/proto/legality.hpp>
 #include <taskwire/proto/options.hpp>
+#include <taskwire/proto/pending_settlements.hpp>
 #include <taskwire/proto/unconfirmed.hpp>
 
 namespace taskwire::proto {
@@ -95,10 +96,12 @@ class channel {
 
     channel_mode mode = channel_mode::plain;
     bool flow_active = true;
-    bool recovering = false; ///< basic.recover was sent, recover-ok is due
-    bool reported = false;   ///< channel_closed was polled, the number is not free yet
+    bool recovering = false;  ///< basic.recover was sent, recover-ok is due
+    bool reported = false;    ///< channel_closed was polled, the number is not free yet
+    bool is_flushing = false; ///< its close waits for a commit: see flush_settlements
     unconfirmed_publishes unconfirmed;
     ledger unacknowledged;
+    pending_settlements pending;
     std::string held_settlements; ///< as frames: see must_hold_settlements
 
     bool accepts_commands() const {
@@ -123,6 +126,9 @@ class channel {
     /// Adds a consumer, or removes it.
     void note_consumer(std::string_view consumer_tag, bool no_ack);
     void forget_consumer(std::string_view consumer_tag);
+    bool has_consumer(std::string_view tag) const { return consumers_.contains(tag); }
+    /// The tag of the newest consumer, if there is any.
+    std::optional<std::string_view> newest_consumer() const;
     /// The broker has cancelled a consumer: its unacknowledged deliveries are stale from now on.
     /// Calls `each` with their tags.
     template <class Each>

@@ -341,13 +341,32 @@ void connection::begin_close(reply_code code, std::string_view text, method_id b
         full.append(" - ").append(text);
     else
         full = text;
-    channels_.for_each([this](channel& each) { release_settlements(each); });
-    write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
-                                     blamed.method_number});
+    // On RabbitMQ 3.10, connection.close would end a channel before it has heard of the commit.
+    channels_.for_each([&](channel& each) {
+        if (code != reply_code::reply_success)
+            return release_settlements(each);
+        const bool is_closing = each.state == channel_state::closing && !each.reported;
+        if (flush_settlements(each))
+            write(each.id.number, spec::channel::close{static_cast<std::uint16_t>(code), full});
+        else if (!is_closing || !each.is_flushing)
+            return;
+        flushing_.push_back(each.id.number);
+    });
+    if (flushing_.empty())
+        write(0, spec::connection::close{static_cast<std::uint16_t>(code), full, blamed.class_id,
+                                         blamed.method_number});
     kill_channels(why);
     reason_ = std::move(why);
     state_ = connection_state::closing;
     deadlines_.begin_phase(options_.close_timeout);
+}
+
+void connection::on_method_while_closing(std::uint16_t number, method_id method) {
+    const bool ends_channel =
+        method == spec::channel::close_ok::id || method == spec::channel::close::id;
+    if (ends_channel && std::erase(flushing_, number) > 0 && flushing_.empty())
+        write(0, spec::connection::close{static_cast<std::uint16_t>(reply_code::reply_success),
+                                         "bye"});
 }
 
 /// Ends the connection. Queued output may still be written.

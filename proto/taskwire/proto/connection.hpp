@@ -153,6 +153,8 @@ class connection {
     bool has_closing_channel() const;
     std::size_t unconfirmed_count(channel_id where) const;
     std::size_t unacknowledged_count(channel_id where) const;
+    /// See pending_settlements.
+    bool may_hold_back_settlements(channel_id where) const;
     /// Can that delivery still be settled?
     bool is_unacknowledged(channel_id where, std::uint64_t delivery_tag) const {
         const auto* found = find_usable(where);
@@ -213,6 +215,7 @@ class connection {
     void keep_heartbeat();
     void violate(reply_code code, errc what, std::string_view text, method_id method);
     void begin_close(reply_code code, std::string_view text, method_id blamed, close_reason why);
+    void on_method_while_closing(std::uint16_t number, method_id method);
     void die(close_reason why);
     void hang_up(close_reason why);
     void kill_channels(const close_reason& why);
@@ -265,7 +268,8 @@ class connection {
     void write_settlement(channel& where, const Method& method);
     void release_settlements(channel& where);
     void send_next_request(channel& where);
-    void note_sent(channel& where, method_id method);
+    void note_sent(channel& where, const pending_request& request);
+    bool flush_settlements(channel& where);
     void start_channel_close(channel& where, reply_code code, std::string_view text,
                              close_reason why);
     template <class Keep>
@@ -309,6 +313,7 @@ class connection {
     failure reported_failure_;
     ring<failure> failures_;
     ring<channel_id> dying_;
+    std::vector<std::uint16_t> flushing_; ///< channels whose close-ok our connection.close awaits
     settlement settling_;
 };
 
@@ -381,6 +386,7 @@ std::error_code connection::settle(channel& where, const Method& method, bool mu
 
 template <class Method>
 void connection::write_settlement(channel& where, const Method& method) {
+    where.pending.on_settlement();
     if (!where.must_hold_settlements())
         return write(where.id.number, method);
     const auto arguments = wire::measure(method).size;

@@ -84,7 +84,7 @@ void connection::send_next_request(channel& where) {
     assert(state_ == connection_state::open && (where.accepts_commands()));
     auto& next = where.requests.front();
     next.sent = true;
-    note_sent(where, next.method);
+    note_sent(where, next);
     write_method(where.id.number, next.method, next.arguments);
     if (next.method == spec::connection::update_secret::id)
         wipe(next.arguments);
@@ -92,7 +92,15 @@ void connection::send_next_request(channel& where) {
         release_settlements(where);
 }
 
-void connection::note_sent(channel& where, method_id method) {
+void connection::note_sent(channel& where, const pending_request& request) {
+    const method_id method = request.method;
+    wire::reader in{request.arguments};
+    if (spec::basic::qos qos; method == qos.id && wire::decode(in, qos) && !qos.global)
+        where.pending.on_qos(qos.prefetch_count);
+    if (spec::basic::cancel cancel; method == cancel.id && wire::decode(in, cancel) &&
+                                    where.has_consumer(cancel.consumer_tag) &&
+                                    where.held_settlements.empty())
+        where.pending.on_barrier();
     if (method == spec::confirm::select::id)
         where.mode = channel_mode::confirm;
     else if (method == spec::tx::select::id)
@@ -129,6 +137,21 @@ void connection::release_settlements(channel& where) {
     std::copy(held.begin(), held.end(), output_.prepare(held.size()));
     output_.commit(held.size());
     where.held_settlements.clear();
+}
+
+/// Before a close. Cancels a consumer if that saves settlements (see pending_settlements), and then
+/// returns true. channel.close may follow at once: the broker's channel handles the news of the
+/// commit before it ends. Source: RabbitMQ, rabbit_channel.erl, ready_for_close.
+bool connection::flush_settlements(channel& where) {
+    release_settlements(where);
+    const auto tag = where.newest_consumer();
+    if (!tag || !where.accepts_commands() || !where.pending.may_be_held_back())
+        return false;
+    auto cancel = encode_method(spec::basic::cancel{.consumer_tag = *tag});
+    cancel.arguments.back() = 1; // no-wait, because another request may be awaiting its reply
+    write_method(where.id.number, cancel.id, cancel.arguments);
+    where.is_flushing = true;
+    return true;
 }
 
 /// A mandatory message gets a header that names it, should it be returned.
@@ -243,7 +266,7 @@ void connection::close_channel(channel_id where, time_point now) {
 void connection::start_channel_close(channel& where, reply_code code, std::string_view text,
                                      close_reason why) {
     assert(state_ == connection_state::open && where.accepts_commands());
-    release_settlements(where);
+    flush_settlements(where);
     while (!where.requests.empty())
         fail(where.id, where.requests.pop_front().id, why.code ? why.code : errc::channel_closed);
     write(where.id.number, spec::channel::close{static_cast<std::uint16_t>(code), text,
@@ -278,6 +301,11 @@ bool connection::has_closing_channel() const {
         found = found || (!each.accepts_commands() && !each.reported);
     });
     return found;
+}
+
+bool connection::may_hold_back_settlements(channel_id where) const {
+    const auto* found = find_usable(where);
+    return found != nullptr && found->pending.may_be_held_back();
 }
 
 std::size_t connection::unconfirmed_count(channel_id where) const {

@@ -40,12 +40,11 @@ void connection::on_method_frame(const frame& in) {
             reply_code::command_invalid, errc::unknown_method,
             "method " + std::to_string(id.class_id) + "," + std::to_string(id.method_number), id);
 
+    if (in.channel != 0 && state_ == connection_state::closing)
+        return on_method_while_closing(in.channel, id);
     auto* where = channels_.at(in.channel);
-    const auto verdict = in.channel == 0
-                             ? connection_legality(state_, *info)
-                             : (state_ == connection_state::closing
-                                    ? legality::discard
-                                    : channel_legality(channels_.state_of(in.channel), *info));
+    const auto verdict = in.channel == 0 ? connection_legality(state_, *info)
+                                         : channel_legality(channels_.state_of(in.channel), *info);
     switch (verdict) {
     case legality::discard:
         return;
