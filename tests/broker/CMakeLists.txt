@@ -14,6 +14,7 @@ endif()
 if(TARGET taskwire_client)
     add_executable(broker_test
         broker.cpp
+        close_test.cpp
         consume_test.cpp
         dial_test.cpp
         fault_test.cpp

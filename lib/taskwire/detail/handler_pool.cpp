@@ -11,6 +11,9 @@
 namespace taskwire::detail {
 namespace {
 
+constexpr std::chrono::milliseconds commit_check_pause{10};
+constexpr std::chrono::seconds commit_time_max{1};
+
 /// Was the consumer cancelled or closed on this side, or its connection?
 bool is_orderly(const failure& end, const channel_core& on) {
     if (!end.reason)
@@ -186,17 +189,51 @@ void handler_pool::give_up(failure why) {
             each.give_up.emit(asio::cancellation_type::terminal);
 }
 
-/// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
-/// lost channel is no error, here as at any other time.
 void handler_pool::on_loop_ended() {
     if (!consumer().has_ended()) // nothing else throws outside of a handler
         give_up({std::make_error_code(std::errc::not_enough_memory)});
     if (--loops_left_ != 0)
         return;
-    drain_timer_.cancel();
     note_end(consumer().ended());
-    consumer().close(0, [self = shared_from_this()](const failure&) {
-        if (!self->consumer().belongs_to_client())
+    const channel_core& on = *consumer().channel();
+    if (!on.owner().machine().may_hold_back_settlements(on.id()) ||
+        consumer().is_certainly_stream())
+        return close_channel(false);
+    drain_timer_.expires_after(commit_time_max);
+    drain_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
+        if (!stopped) // this fails the next check
+            self->consumer().close(0, [](const failure&) {});
+    });
+    close_when_committed();
+}
+
+/// The consumer is cancelled already, and any other barrier (see proto::pending_settlements) would
+/// take a message. But a quorum queue counts that consumer until its settlements are committed.
+void handler_pool::close_when_committed() {
+    const spec::queue::declare check{.queue = consumer().queue_name(), .passive = true};
+    consumer().request(
+        proto::encode_method(check), 0,
+        [self = shared_from_this()](const failure& what, const proto::event::reply* reply) {
+            if (what) // an auto-delete queue is gone by now
+                return self->close_channel(what.reason &&
+                                           what.reason->method == spec::queue::declare::id);
+            spec::queue::declare_ok counts;
+            wire::reader in{reply->arguments};
+            wire::decode(in, counts);
+            if (counts.consumer_count == 0)
+                return self->close_channel(false);
+            const auto pause = std::make_shared<asio::steady_timer>(self->consumer().get_strand(),
+                                                                    commit_check_pause);
+            pause->async_wait([self, pause](std::error_code) { self->close_when_committed(); });
+        });
+}
+
+/// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a
+/// lost channel is no error, here as at any other time.
+void handler_pool::close_channel(bool is_check_refused) {
+    drain_timer_.cancel();
+    consumer().close(0, [self = shared_from_this(), is_check_refused](const failure&) {
+        if (!self->consumer().belongs_to_client() && !is_check_refused)
             self->note_end(self->consumer().channel()->closed_failure());
         self->consumer().run_by({});
         self->done_(self->result_);
