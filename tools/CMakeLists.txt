@@ -112,8 +112,8 @@ taskwire_add_room(producer
 taskwire_add_room(worker
     SOURCES connections.cpp driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp
         worker.cpp worker_events.cpp
-        intake/ack_sender.cpp intake/fetcher.cpp intake/in_flight.cpp intake/queue_consumer.cpp
-        intake/queue_setup.cpp
+        intake/ack_receipts.cpp intake/ack_sender.cpp intake/fetcher.cpp intake/in_flight.cpp
+        intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/help_text.cpp
         options/option_table.cpp options/options.cpp options/result_options.cpp
         options/scheduling_options.cpp
