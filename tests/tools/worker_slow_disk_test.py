@@ -3,32 +3,80 @@ import os
 
 import worker_support
 from worker_stay_open_test import DONE, StayOpenCase, loop
-from worker_support import Gate, OwnBrokerCase
+from worker_support import Gate, OwnBrokerCase, until
 
 
 class SlowDisk(StayOpenCase, OwnBrokerCase):
-    def test_a_stop_awaits_the_deliveries_that_a_quorum_queue_owes(self):
-        """The broker's write-ahead log stalls from before the acknowledgements until 0.3 s after the stop."""
-        gate = Gate(self.folder.name)
-        stopped = os.path.join(self.node.folder, "stopped")  # a broker in a chroot sees only its own folder
-        self.addCleanup(gate.close)
+    def setUp(self):
+        super().setUp()
+        self.gate = Gate(self.folder.name)
+        self.addCleanup(self.gate.close)
+        self.trigger = os.path.join(self.node.folder, self.queue)  # a broker in a chroot sees only its own folder
+
+    def fill(self, count):
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
-        self.publish(*[b"task"] * 200)
-        process = self.launch("--prefetch", "64", *loop(f"{gate.shell()}; {DONE}"))
-        self.until_count(200 - 64)
+        self.publish(*[b"task"] * count)
+        self.until_count(count)
+
+    def stall_disk(self, overrun_ms):
+        """The broker's write-ahead log stalls until so long after free_disk()."""
+        self.addCleanup(self.free_disk)
         self.node.do("ctl", "eval", f"""sys:suspend(ra_log_wal), spawn(fun Await() ->
-            case filelib:is_file("{stopped}") of
-                true -> timer:sleep(300), sys:resume(ra_log_wal);
+            case filelib:is_file("{self.trigger}") of
+                true -> timer:sleep({overrun_ms}), sys:resume(ra_log_wal);
                 false -> timer:sleep(5), Await()
             end end).""")
-        gate.let_go(40)
-        gate.await_begun(41)
+
+    def free_disk(self):
+        open(self.trigger, "w").close()
+
+    def test_a_stop_awaits_the_deliveries_that_a_quorum_queue_owes(self):
+        self.fill(200)
+        process = self.launch("--prefetch", "64", *loop(f"{self.gate.shell()}; {DONE}"))
+        self.until_count(200 - 64)
+        self.stall_disk(300)
+        self.gate.let_go(40)
+        self.gate.await_begun(41)
         process.terminate()
         self.hear(process, "shutting down")
-        gate.let_go()
-        with open(stopped, "x"):
-            self.finish(process, expect=0)
+        self.gate.let_go()
+        self.free_disk()
+        self.finish(process, expect=0)
         self.assert_untouched(200 - 41)
+
+    def finish_tasks_on_stalled_disk(self, left):
+        """80 tasks, slow enough for an acknowledgement each."""
+        process = self.launch("--prefetch", "80", "--max-tasks", "80",
+                              *loop(f"{self.gate.shell()}; sleep 0.005; {DONE}"))
+        self.until_count(left)
+        self.gate.let_go()  # the worker cancels its consumer before the first acknowledgement
+        self.gate.await_begun(2)
+        self.stall_disk(1000)
+        self.gate.let_go(79)
+        self.gate.await_begun(78)
+        return process
+
+    def assert_clean_exit(self, process, left, other_consumers=0):
+        self.free_disk()
+        self.finish(process, expect=0)
+        until(lambda: self.channel.queue_declare(self.queue, passive=True).method.consumer_count == other_consumers,
+              "the end of the worker's consumer")
+        self.assertEqual(self.count(), left)
+
+    def test_a_clean_exit_loses_no_acknowledgement(self):
+        self.fill(80)
+        self.assert_clean_exit(self.finish_tasks_on_stalled_disk(0), 0)
+
+    def test_the_proof_does_not_count_against_a_waiting_task(self):
+        self.fill(86)
+        self.channel.basic_get(self.queue)  # the queue counts its holder as a consumer
+        self.assert_clean_exit(self.finish_tasks_on_stalled_disk(5), 5, other_consumers=1)
+        self.assert_untouched(5)
+
+    def test_a_worker_that_cannot_be_sure_does_not_exit_with_0(self):
+        self.fill(80)
+        _, err = self.finish(self.finish_tasks_on_stalled_disk(0), expect=75)
+        self.assertIn("has not confirmed the last acknowledgements", err)
 
 
 if __name__ == "__main__":

@@ -59,15 +59,16 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
                                            call(&scheduler::on_runs_ended, slots, result);
                                        }))),
       traits_(std::visit([](const auto& each) { return each.traits; }, runner_)),
-      acks_(held_, {.on_sent =
-                        [this](auto number, settle_result result) {
-                            call(&scheduler::on_ack_sent, number, result == settle_result::sent,
-                                 result != settle_result::stale);
-                        },
-                    .on_received =
-                        [this](auto number, bool is_certain) {
-                            call(&scheduler::on_ack_received, number, is_certain);
-                        }}),
+      acks_(held_, receipts_,
+            {.on_sent =
+                 [this](auto number, settle_result result) {
+                     call(&scheduler::on_ack_sent, number, result == settle_result::sent,
+                          result != settle_result::stale);
+                 },
+             .on_received =
+                 [this](auto number, bool is_certain) {
+                     call(&scheduler::on_ack_received, number, is_certain);
+                 }}),
       sink_(make_sink()),
       alarm_(strand_) {
     over_.control().close_when_idle(connections::control_idle_time,
@@ -103,6 +104,7 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
         .on_taken_back = std::bind_front(&driver::on_taken_back, this, from),
         .on_unavailable = std::bind_front(report_.on_unavailable, request.queue),
         .on_open = std::bind_front(report_.on_available, request.queue),
+        .on_cancelling = [this, from] { receipts_.on_barrier(from); },
         .on_failed = std::bind_front(&driver::on_consumer_failed, this, from),
         .on_unsubscribed =
             [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); },

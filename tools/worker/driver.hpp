@@ -84,6 +84,8 @@ class driver {
     /// Those that the broker counts besides. A quorum queue counts a cancelled consumer, and each
     /// basic.get, until their tasks are settled.
     std::size_t lingering_consumer_count(std::size_t queue) const;
+    ack_receipts& receipts() { return receipts_; }
+    asio::awaitable<bool> collect_receipts() { return receipts_.collect(sink_); }
     /// Awaits the end of what the runner keeps between runs. No run may be left.
     asio::awaitable<void> close_runner(std::function<bool()> is_hurried);
     /// Closes the channels, after all acknowledgements.
@@ -142,6 +144,7 @@ class driver {
     any_runner runner_;
     runner_traits traits_;
     in_flight held_;
+    ack_receipts receipts_{over_, queues_, scheduler_};
     ack_sender acks_;
     delivery_sink sink_;
     std::map<std::size_t, queue_consumer> consumers_; // by the scheduler's numbers

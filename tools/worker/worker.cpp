@@ -161,8 +161,7 @@ asio::awaitable<void> worker::work() {
     const bool works = !lifecycle_.has_error();
     if (works) {
         start_work();
-        while (!lifecycle_.is_over())
-            co_await changed_.wait();
+        co_await await_settled();
         std::function<bool()> is_hurried = [this] { return !lifecycle_.awaits_children(); };
         co_await driver_.close_runner(std::move(is_hurried));
         co_await await_reader();
@@ -258,6 +257,23 @@ void worker::start_work() {
     }
     lifecycle_.on_working(clock::now());
     watch_lifecycle();
+}
+
+/// Waits until no task is left, and the broker has all acknowledgements. The second round is for a
+/// task that the first has fetched.
+asio::awaitable<void> worker::await_settled() {
+    bool is_sure = true;
+    for (int round = 0; round < 2 && is_sure; ++round) {
+        while (!lifecycle_.is_over())
+            co_await changed_.wait();
+        if (lifecycle_.is_broker_silent())
+            is_sure = !driver_.receipts().is_any_due();
+        else
+            is_sure = co_await driver_.collect_receipts();
+    }
+    if (!is_sure)
+        fail({"the broker has not confirmed the last acknowledgements",
+              "their tasks are done, but may run again", exit_code::temporary});
 }
 
 asio::awaitable<void> worker::await_reader() {

@@ -57,6 +57,7 @@ class worker {
     asio::awaitable<void> join_roll_calls();
     asio::awaitable<bool> give_up_a_queue();
     void start_work();
+    asio::awaitable<void> await_settled();
     asio::awaitable<void> await_reader();
     asio::awaitable<void> close();
 

@@ -101,6 +101,7 @@ void worker::on_connection_event(const any_client_event& event) {
             each.on_disconnected();
         for (roll_call_responder& each : responders_)
             each.stop_listening();
+        driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)
             each.on_main_lost(cause);

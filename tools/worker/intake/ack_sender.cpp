@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 namespace taskwire::tools::worker {
 
 void ack_sender::settle(const scheduling::action::settle& request) {
     held_delivery& held = deliveries_.at(request.delivery);
     settlement next{request, held.from, std::exchange(held.source, {}), *held.message};
+    if (const std::string_view tag = held.message->consumer_tag(); !held.from.consumer)
+        next.holder = tag.empty() ? next.id.delivery_tag : std::hash<std::string_view>{}(tag);
     if (request.requeues)
-        send(next, false, {request});
+        send(next, false, 1, {request});
     else if (std::ranges::count(held_origins_, next.from) > 0)
         held_.push_back(std::move(next));
     else
@@ -21,6 +24,7 @@ void ack_sender::release(const scheduling::origin& from) {
     std::ranges::copy_if(held_, std::back_inserter(pending_), is_released);
     std::erase_if(held_, is_released);
     std::erase(held_origins_, from);
+    receipts_.on_fetched(from, deliveries_);
 }
 
 bool ack_sender::has_urgent() const {
@@ -35,22 +39,29 @@ void ack_sender::flush() {
         const settlement last = *std::ranges::max_element(pending_, {}, number_of);
         const bool covers_all = deliveries_.is_first(number_of(last), last.from, last.id.channel);
         std::vector<scheduling::action::settle> reported;
+        std::set<std::uint64_t> other_holders;
         const std::size_t count = std::erase_if(pending_, [&](const settlement& each) {
             const bool is_covered =
                 covers_all ? each.from == last.from && each.id.channel == last.id.channel
                            : number_of(each) == number_of(last);
             if (is_covered && (each.request.reports_sent || each.request.reports_received))
                 reported.push_back(each.request);
+            if (is_covered && each.holder != last.holder)
+                other_holders.insert(each.holder);
             return is_covered;
         });
         std::ranges::sort(reported, {}, &scheduling::action::settle::delivery);
-        send(last, count > 1, reported);
+        send(last, count > 1, other_holders.size() + 1, reported);
     }
 }
 
-void ack_sender::send(const settlement& last, bool is_multiple,
+void ack_sender::send(const settlement& last, bool is_multiple, std::size_t holder_count,
                       const std::vector<scheduling::action::settle>& covered) {
-    const auto on_sent = [this, covered](settle_result result) {
+    receipts_.on_settled(last.from, last.source, last.id.channel, holder_count,
+                         last.request.requeues);
+    const auto on_sent = [this, covered, on = last.id.channel](settle_result result) {
+        if (result != settle_result::sent)
+            receipts_.on_channel_lost(on);
         for (const auto& each : covered)
             if (each.reports_sent)
                 report_.on_sent(each.delivery, result);

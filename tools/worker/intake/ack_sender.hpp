@@ -1,6 +1,7 @@
 #pragma once
 
 #include <scheduler/actions.hpp>
+#include <worker/intake/ack_receipts.hpp>
 #include <worker/intake/in_flight.hpp>
 
 #include <functional>
@@ -10,7 +11,7 @@
 namespace taskwire::tools::worker {
 
 /// Sends the scheduler's acknowledgements and requeues, with as few frames as possible.
-/// *Lifetimes*: it must outlive the run of the event loop; the deliveries are borrowed.
+/// *Lifetimes*: it must outlive the run of the event loop; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class ack_sender {
   public:
@@ -20,15 +21,17 @@ class ack_sender {
         std::function<void(scheduling::delivery_number, bool is_certain)> on_received;
     };
 
-    ack_sender(in_flight& deliveries, handlers report)
-        : deliveries_(deliveries), report_(std::move(report)) {}
+    ack_sender(in_flight& deliveries, ack_receipts& receipts, handlers report)
+        : deliveries_(deliveries), receipts_(receipts), report_(std::move(report)) {}
 
     /// A requeue is sent at once, an acknowledgement by flush().
     void settle(const scheduling::action::settle& request);
     void flush();
     /// Until release(), flush() leaves out the acknowledgements of that channel.
     void hold(const scheduling::origin& from) { held_origins_.push_back(from); }
+    /// Call it at the end of each fetch.
     void release(const scheduling::origin& from);
+    ack_receipts& receipts() { return receipts_; }
     /// True if the scheduler waits to hear that one of the pending acknowledgements was sent.
     bool has_urgent() const;
 
@@ -38,13 +41,15 @@ class ack_sender {
         scheduling::origin from;
         delivery_source source;
         delivery_id id;
+        std::uint64_t holder = 0; // a quorum queue settles each consumer and basic.get separately
     };
 
     /// Settles `last`, and with it the earlier deliveries in `covered`, which includes `last`.
-    void send(const settlement& last, bool is_multiple,
+    void send(const settlement& last, bool is_multiple, std::size_t holder_count,
               const std::vector<scheduling::action::settle>& covered);
 
     in_flight& deliveries_;
+    ack_receipts& receipts_;
     handlers report_;
     std::vector<settlement> pending_;
     std::vector<scheduling::origin> held_origins_;

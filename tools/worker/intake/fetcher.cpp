@@ -118,6 +118,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::probe(scheduling::origin 
 
 asio::awaitable<std::uint32_t> fetcher::get(channel on, scheduling::origin from) {
     const spec::basic::get request{.queue = queue_.name};
+    acks_.receipts().on_barrier(from);
     got answer = co_await on.request(request);
     if (!answer.empty && !is_closed_)
         sink_.put(from, std::move(on), std::move(answer.message));

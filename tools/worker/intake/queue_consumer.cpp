@@ -240,6 +240,7 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
 void queue_consumer::send_cancel() {
     life_.become(state::cancelling);
     consumer_.cancel(asio::detached);
+    report_.on_cancelling();
 }
 
 asio::awaitable<bool> queue_consumer::is_queue_empty() const {

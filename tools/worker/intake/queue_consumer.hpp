@@ -38,6 +38,7 @@ class queue_consumer {
         /// Called for each try while the queue is unavailable.
         std::function<void(const error&)> on_unavailable;
         std::function<void()> on_open;
+        std::function<void()> on_cancelling;
         /// It cannot go on; the error is 404 if the queue was deleted. on_unsubscribed follows.
         std::function<void(const error&)> on_failed;
         std::function<void()> on_unsubscribed;
