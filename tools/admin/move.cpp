@@ -120,7 +120,7 @@ class mover {
                 fmt::format("{} moved from {} to {}", grouped(moved_count_), from_, target_.name()),
                 exit_status != 0);
         if (exit_status == 0 && moved_count_ != options_.count && !is_timer_queue(from_))
-            co_await report_waiting_tasks();
+            co_await report_remaining_tasks();
         co_return exit_status;
     }
 
@@ -239,7 +239,7 @@ class mover {
             problem_ = why;
     }
 
-    asio::awaitable<void> report_waiting_tasks() {
+    asio::awaitable<void> report_remaining_tasks() {
         status::status_reader reader(session_.executor(), session_.broker(),
                                      status::with_usual_retries(options_.reader));
         const std::vector<std::string> names(1, from_);
@@ -252,6 +252,8 @@ class mover {
         reader.close();
         const status::queue_status& left = found.front();
         reporter& log = session_.log();
+        if (const std::string held = status::describe_held_tasks(left); !held.empty())
+            log.warning(held);
         if (!left.waiting)
             log.warning(fmt::format(
                 "cannot check whether delayed tasks or retries of '{}' stay behind", from_));

@@ -106,6 +106,9 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
     const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
     run.log().plain(
         fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
+    if (const std::string held = status::describe_held_tasks(of);
+        options.takes_ready && !held.empty())
+        run.log().warning(held);
     if (!options.takes_ready && of.ready > 0U)
         run.log().info(fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
                                    status::count_of(of.ready.value_or(0), "ready task")));

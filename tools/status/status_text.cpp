@@ -104,6 +104,20 @@ std::vector<std::string> remarks_on(const queue_status& of) {
     return result;
 }
 
+std::string describe_held_tasks(const queue_status& of) {
+    const std::uint64_t running = of.sum(&worker_report::running);
+    const std::uint64_t unstarted = of.sum(&worker_report::prefetched);
+    const bool has_others = of.other_consumers() > 0U || of.silent_workers > 0U;
+    if (running + unstarted == 0)
+        return has_others
+                   ? fmt::format("consumers that did not answer may still hold tasks of '{}'",
+                                 of.queue)
+                   : "";
+    return fmt::format("workers still hold {}{} of '{}': {} running, {} not started",
+                       has_others ? "at least " : "", count_of(running + unstarted, "task"),
+                       of.queue, running, unstarted);
+}
+
 std::string render_text(const std::vector<queue_status>& queues) {
     std::string result = join_lines(align_rows(queue_rows(queues), queue_alignments));
     std::vector<std::string> remarks;
