@@ -185,6 +185,40 @@ class Peek(AdminCase):
 
 
 class Purge(AdminCase):
+    def start_paused_worker_without_configure(self, *options):
+        self.broker = self.add_user("", f"^{self.queue}.+")
+        self.taskwire("pause", self.queue)
+        worker = self.start(*options, self.queue, "cat")
+        self.until_status(workers=1)
+        return worker
+
+    def test_purge_and_move_report_the_tasks_that_workers_hold(self):
+        self.produce("held", "a", "b")
+        worker = self.start_paused_worker_without_configure()
+        self.hear(worker, "add --ordinary-queues")
+        self.until_count(2)
+        for command in (["move", self.queue, self.failed], ["purge", "-y", self.queue]):
+            self.assertIn(f"workers still hold 1 task of '{self.queue}': 0 running, 1 not started",
+                          self.taskwire(*command)[1])
+
+    def assert_no_task_survives(self, *options):
+        worker = self.start_paused_worker_without_configure("--ordinary-queues", "--max-tasks", "1", *options)
+        self.assertEqual(self.taskwire("purge", "-y", self.queue)[1], "deleted 2 ready tasks\n")
+        self.publish(b"later")
+        self.taskwire("resume", self.queue)
+        out, err = self.finish(worker, 0)
+        self.assertEqual(out.strip(), b"later")
+        self.assertNotIn("properties", err)
+
+    def test_a_paused_worker_holds_no_task_of_an_ordinary_queue(self):
+        self.produce("a", "b")
+        self.assertIn("--ordinary-queues", self.taskwire("topology", self.queue, "--print", "ctl")[0])
+        self.assert_no_task_survives()
+
+    def test_an_ordinary_queue_may_be_classic(self):
+        self.given(b"a", b"b")
+        self.assert_no_task_survives("--shared-jobs", "1")
+
     rungs_ms = (3_600_000,)
 
     def test_options_choose_what_is_deleted(self):

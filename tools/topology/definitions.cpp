@@ -72,6 +72,8 @@ cat >"$file" <<'END'
 rabbitmqctl import_definitions "$file"
 rm "$file"
 
+# The permissions below cannot read a queue's properties, so start workers with --ordinary-queues,
+# unless a queue is auto-delete, expires, or has a single active consumer.
 # The permissions that taskwire needs. They would replace the user's others in this vhost:
 # {}
 )",

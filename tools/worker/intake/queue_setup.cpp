@@ -51,8 +51,15 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
     const request_risk risk = refusal_may_overflow(queue.name, over.control().broker())
                                   ? request_risk::always
                                   : request_risk::none;
-    return inspect_queue([&over, risk] { return over.open_side_channel(risk); },
-                         plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
+    auto inspection =
+        inspect_queue([&over, risk] { return over.open_side_channel(risk); },
+                      plan_work_queue(queue.name, options.shared.type, queue.failed), needs_all);
+    queue_inspection found = co_await std::move(inspection);
+    // The type stays unknown, and the precautions for a quorum queue do a classic one no harm.
+    if (options.assumes_ordinary_queues && !found.obstacle.empty() &&
+        !found.traits.has_single_active_consumer)
+        found.traits.is_complete = found.traits.is_quorum = true;
+    co_return found;
 }
 
 asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,

@@ -94,6 +94,7 @@ struct worker_options {
     bool logs_json = false;
     bool writes_json = false; // --jsonl
     bool skips_roll_call = false;
+    bool assumes_ordinary_queues = false;
     std::optional<health::address> health_address;
     std::chrono::milliseconds stall_time{30'000};
 

@@ -181,6 +181,11 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},
          {"--strict", takes::nothing(out.is_strict), "Serve the queues in strict priority order",
           "A queue is served only while all queues listed before it are empty."},
+         {"--ordinary-queues", takes::nothing(out.assumes_ordinary_queues),
+          "Treat queues with unreadable properties as ordinary",
+          "An ordinary queue is not auto-delete, does not expire, and has no single active "
+          "consumer. A worker without the configure permission cannot check that, so by default it "
+          "keeps a consumer during a pause, which holds a task."},
          {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
           "Limit how often tasks start, such as 10/s or 30/m",
           "The limit applies to this worker alone. The other tasks stay in the queue."},

@@ -76,7 +76,8 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
         work_queue& of = queues_[queue];
         of.traits = found.traits;
         // A classic queue would refuse the consumer's timeout, and does not need it.
-        of.keeps_timeout = !of.traits.is_complete && over_.may_overflow();
+        of.keeps_timeout =
+            (!of.traits.is_complete || !found.obstacle.empty()) && over_.may_overflow();
         if (of.keeps_timeout || (of.traits.is_complete && !of.traits.is_quorum))
             of.consumer_arguments = {};
         state.trait_obstacle = found.obstacle;
@@ -114,11 +115,13 @@ asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
 
 void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
     const std::string& obstacle = states_[queue].trait_obstacle;
-    if (obstacle.empty())
+    if (obstacle.empty() || queues_[queue].traits.is_complete)
         return;
     const bool fetches = options_.fetches_on_demand() || options_.batch_size;
     log_.warning_once(fmt::format(
-        "cannot read the properties of queue '{}': {}; {}", queues_[queue].name, obstacle,
+        "cannot read the properties of queue '{}': {}; {}; if it is an ordinary queue, add "
+        "--ordinary-queues",
+        queues_[queue].name, obstacle,
         fetches ? "if it has a single active consumer its tasks can overlap, and if it is "
                   "auto-delete or expires the broker can delete it; a worker with one queue and no "
                   "--batch or shared limit is safe for such a queue"
