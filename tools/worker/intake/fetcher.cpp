@@ -84,6 +84,7 @@ asio::awaitable<bool> fetcher::prepare_consumer() {
 /// A channel that is replaced stays open until its deliveries are settled.
 asio::awaitable<consumer> fetcher::usual_channel() {
     if (!channel_ || channel_.reason()) {
+        forget_closed_channel();
         const table arguments = queue_.consumer_arguments;
         consumer_options options = sink_.options;
         options.arguments = arguments.view();
@@ -121,6 +122,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
 template <class Channel>
 asio::awaitable<std::uint32_t> fetcher::get(Channel on, scheduling::origin from) {
     const spec::basic::get request{.queue = queue_.name};
+    acks_.receipts().on_barrier(from);
     got answer = co_await on.request(request);
     if (!answer.empty && !is_closed_)
         sink_.put(from, std::move(on), std::move(answer.message));
@@ -136,6 +138,7 @@ asio::awaitable<void> fetcher::consume(std::size_t count) {
     const scheduling::origin from = from_;
     try {
         co_await on.set_prefetch(static_cast<std::uint16_t>(count));
+        acks_.receipts().on_barrier(from);
         co_await on.resume();
     } catch (const error& refusal) {
         if (drop_arguments(queue_, refusal, has_arguments))
@@ -170,9 +173,17 @@ asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std
 }
 
 void fetcher::report(const error& fault) const {
+    forget_closed_channel();
     if (!is_closed_ && !over_.make_room(fault) && !names_another_queue(fault, queue_.name) &&
         (is_away(fault) || is_channel_error(fault) || fault.code() == errc::channels_exhausted))
         on_failed_(fault);
+}
+
+/// The receipts learn of a lost connection from the worker.
+void fetcher::forget_closed_channel() const {
+    const std::optional<close_reason> reason = channel_ ? channel_.reason() : std::nullopt;
+    if (reason && is_channel_error(error(failure{reason->code})))
+        acks_.receipts().on_channel_lost(from_);
 }
 
 asio::awaitable<void> fetcher::close() {

@@ -56,6 +56,7 @@ class fetcher {
         return {from_.queue, {}, ++channel_count_, is_probe};
     }
     void report(const error& fault) const;
+    void forget_closed_channel() const;
 
     connections& over_;
     work_queue& queue_;
