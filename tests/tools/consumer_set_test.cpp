@@ -88,4 +88,14 @@ TEST_SUITE("consumers") {
     }
 }
 
+TEST_CASE("a cancelled consumer starts again only after its last acknowledgement") {
+    fixture at({.prefetch = 8});
+    const auto task = at.deliver("a");
+    at.tasks.set_paused(0, true, at.now);
+    at.unsubscribe().tasks.set_paused(0, false, at.now);
+    CHECK(at.end(task).has_no<action::subscribe>());
+    CHECK(at.after(1ms).one<action::settle>().delivery == task);
+    CHECK(at.after(0ms).one<action::subscribe>().prefetch == 8);
+}
+
 } // namespace taskwire::tools::scheduling

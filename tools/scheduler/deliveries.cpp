@@ -30,6 +30,8 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
         remove(added);
     } else if (left.time.count() > 0) {
         ++delayed_count_;
+        if (drain_.is_on) // it goes back to the same queue
+            queues_[from.queue].search.on_miss(now);
         if (left.may_be_over()) // then it may have started elsewhere
             added.crashes.count = history_.count_crashes(from.queue, added.facts.marks);
         delay(added, {.due_at = now + left.time});

@@ -194,8 +194,10 @@ bool poller::fetch_without_room(std::size_t queue, time_point now) {
     if (std::holds_alternative<std::monostate>(of.access) || is_single_active(of.access) ||
         consumers_.is_listening(queue) || of.fetch.is_in_flight() || of.probe.is_in_flight())
         return false;
-    if (actions_.is_due(of.polled_at + patience, now))
+    if (actions_.is_due(of.polled_at + patience, now)) {
+        poll_all(now); // the counts of all queues expire together
         poll(queue, now);
+    }
     if (of.poll.is_in_flight() || of.ready.value_or(0) == 0)
         return false;
     send_fetch(queue, 1, now);

@@ -665,7 +665,7 @@ time_point scheduling_rules::permitted_since() const {
     if (permit_line_ == nullptr)
         return {};
     const auto needs_slot = [this](const held_task& each) {
-        return each.slot || !came_unasked(each);
+        return each.slot || each.is_delayed || !came_unasked(each);
     };
     for (const auto& each : options_.shared_limits)
         if (used_slot_count(needs_slot) >= each.count)

@@ -19,8 +19,6 @@ using std::chrono::milliseconds;
 
 namespace {
 
-constexpr std::uint32_t events_max = 200'000;
-
 constexpr std::array regression_seeds{
     regression{1325669680683201, "a batch started while a probe was bringing one of its tasks"},
     regression{2073555003387302, "a postponed task whose ack was held back counted as held"},
@@ -38,7 +36,10 @@ constexpr std::array regression_seeds{
     regression{2438856272364859, "a task that timed out after its run was rerun for ever"},
     regression{14515, "a fetch filled the batch of a task that had to run alone"},
     regression{8636, "the same, when its permit had just become free"},
-    regression{37722, "a polled queue used the prefetch that consumers had been given"}};
+    regression{37722, "a polled queue used the prefetch that consumers had been given"},
+    regression{6879, "a fetch from an empty queue overtook a higher queue"},
+    regression{129367, "a search for a redelivery handed delayed tasks back for ever"},
+    regression{254774, "the poll of one queue made another's old count look fresh"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
@@ -130,6 +131,9 @@ class task_world {
     outcome live() {
         const auto begin = all_.time.now();
         std::uint32_t events = 0;
+        // Under a shared limit, long tasks run one after another while workers ask for permits.
+        const std::uint32_t events_max =
+            options_.scheduling.shared_limits.empty() ? 200'000 : 1'000'000;
         while (!is_at_rest() && all_.time.step()) {
             all_.log.add(all_.time.now());
             check(++events < events_max, "nobody spins");
