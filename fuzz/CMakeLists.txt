@@ -10,9 +10,9 @@ target_include_directories(taskwire_fuzz_support PUBLIC ${PROJECT_SOURCE_DIR}/te
 
 # A test build has them as a library, unless it builds no tools.
 set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decoder.cpp
-    input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp input/csv_scanner.cpp
-    input/format_hints.cpp input/input_reader.cpp input/json_path.cpp input/json_record_reader.cpp
-    input/records.cpp)
+    input/csv_header.cpp input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp
+    input/csv_scanner.cpp input/format_hints.cpp input/input_reader.cpp input/json_path.cpp
+    input/json_record_reader.cpp input/records.cpp)
 list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(crontab_parser cli/option_value.cpp encoding/text.cpp schedule/crontab.cpp schedule/history.cpp
     schedule/recurrence.cpp schedule/zone.cpp

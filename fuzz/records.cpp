@@ -17,24 +17,35 @@ using tools::input_format;
 
 struct reading {
     std::vector<std::string> bodies;
-    std::string notes; // line numbers, warnings and faults
-    std::string saved; // the records without a fault, as --rejects would have them
+    std::string notes;             // line numbers, warnings and faults
+    std::string saved;             // the records without a fault, as --rejects would have them
+    bool has_short_sample = false; // a pause has ended it
 
     friend bool operator==(const reading&, const reading&) = default;
 };
 
 reading read_all(const tools::input_options& options, std::string_view stream,
-                 std::size_t piece_size) {
+                 std::size_t piece_size, bool pauses = false) {
     tools::input_reader reader(options);
     reading result;
     std::string warnings;
     std::set<std::pair<std::uint64_t, std::uint64_t>> ids;
     bool is_in_record = false;
+    std::string unparsed;
+    bool is_pause = true;
     for (bool is_last = false; !is_last;) {
-        const std::string piece(stream.substr(0, piece_size)); // so that ASan sees a stale view
+        is_pause = pauses && !is_pause;
+        const std::string piece(
+            stream.substr(0, is_pause ? 0 : piece_size)); // ASan sees a stale view
         stream.remove_prefix(piece.size());
-        is_last = piece.empty();
-        const tools::record_batch& batch = reader.read(piece, tools::more_after(piece.size()));
+        is_last = piece.empty() && !is_pause;
+        const tools::record_batch& batch = reader.read(
+            piece, is_pause ? tools::more_input::paused : tools::more_after(piece.size()));
+        if (is_pause && (batch.fault || batch.unparsed != unparsed))
+            result.has_short_sample = true;
+        if (!batch.unparsed.empty() && batch.preamble.empty() && batch.records.empty())
+            fuzz::hold(batch.unparsed.starts_with(unparsed), "a sample only grows");
+        unparsed = batch.unparsed;
         for (const tools::record& each : batch.records) {
             fuzz::hold(each.begins != std::exchange(is_in_record, !each.ends),
                        "pieces are in order");
@@ -118,10 +129,13 @@ void run(fuzz::input in) {
     const std::size_t piece_size =
         1 + (stream.size() / 16) + (static_cast<unsigned char>(bytes[1]) % 32U);
     fuzz::hold(read_all(options, stream, piece_size) == whole, "the cuts change nothing");
+    const reading paused = read_all(options, stream, piece_size, true);
+    fuzz::hold(paused.has_short_sample || paused == whole, "a pause can only end the sample");
     if (options.format == input_format::csv) {
-        for (const std::string& each : whole.bodies)
-            fuzz::hold(each.starts_with('{') && nlohmann::json::accept(each),
-                       "a row is a JSON object");
+        for (const reading* const result : {&whole, &paused})
+            for (const std::string& each : result->bodies)
+                fuzz::hold(each.starts_with('{') && nlohmann::json::accept(each),
+                           "a row is a JSON object");
         return;
     }
     if (options.records_at && options.records_at->size() == 1 && options.size_margin > 0 &&

@@ -82,8 +82,8 @@ taskwire_add_room(cli
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room(input
-    SOURCES csv_layout.cpp csv_reader.cpp csv_sample.cpp csv_scanner.cpp format_hints.cpp
-        input_reader.cpp
+    SOURCES csv_header.cpp csv_layout.cpp csv_reader.cpp csv_sample.cpp csv_scanner.cpp
+        format_hints.cpp input_reader.cpp
         json_object.cpp json_path.cpp json_record_reader.cpp json_task.cpp original_values.cpp
         records.cpp task_times.cpp
     USES taskwire_tools_cli)

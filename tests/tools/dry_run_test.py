@@ -7,6 +7,7 @@ import io
 import json
 import os
 import random
+import select
 import subprocess
 import sys
 import unittest
@@ -102,6 +103,13 @@ class DryRun(unittest.TestCase):
                     self.assertEqual(process.stdout.readline(), b"task number %d\n" % number)
             self.assertEqual(process.wait(60), 0)
         os.close(source)
+
+    def test_a_pause_ends_the_csv_sample(self):
+        with subprocess.Popen([TASKWIRE, "producer", "--dry-run", "--csv"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, bufsize=0) as process:
+            process.stdin.write(b"a,b\n1,2\n3,")
+            self.assertTrue(select.select([process.stdout], [], [], 60)[0])
+            self.assertEqual(process.communicate(b"4\n", 60)[0], b'{"a":"1","b":"2"}\n{"a":"3","b":"4"}\n')
 
     def test_jsonl_points_to_records(self):
         for data in (b'{"id": 1, "path": "a"}', b'{"id": 1}', b'[{"a": 1}]', b'{\n"a": 1\n}'):

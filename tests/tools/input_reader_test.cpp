@@ -2,10 +2,13 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
+#include <random>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace taskwire::tools {
 
@@ -116,8 +119,8 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
          "line 1: columns 1 and 3 have the same name, 'a'; name all columns with --columns"},
         {"a,b\n0,x,y\n1,z,w\n", "line 1: the header has fewer cells than most rows; name all"},
         {"a,b,\n1,2,\n1,2,3,\n1,2,\n", "3: the row has a value in column 3, which has no name"},
-        {"a,\nx,y\nz,w\n", "if line 1 is a title, give --header-line 2"},
-        {"name\nSmith, Ann\nLee, Bo\n", "if there is only one column, give --header-line 1"},
+        {"a,\nx,y\nz,w\n", "give --header-line with the line number of the header"},
+        {"name\nSmith, Ann\nLee, Bo\n", "even if there is only one column"},
         {"a,b\n\"x\ny\",2\n3\n", "4: the row has only 1 of 2 cells; give --ragged"},
         {"a,b\n1,2\n1,2,3\n1,2\n", "3: the row has a value in column 3, which has no name"},
         {"a,b\n1,2\nB\xf6,2\n", "3: column 1 is not UTF-8; give --encoding"},
@@ -125,6 +128,7 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
         {"a,b\n1,2\n\"3,4\n5,6\n", "3: a quote is not closed"},
         {"a,b\n1,2\n\"3\"x,4\n", "3: text follows a closing quote"},
         {"[{\"a\":1,\"b\":2}]", "stdin is JSON, not CSV; use --records"},
+        {"\x1f\x8b\x08", "pipe it through zcat"},
         {"PK\3\4", "stdin is a workbook"}};
     CHECK(read_csv({"\x0a\x4e\x0b\x4e,\0x\0", 8}).mentions("give --encoding utf-16"));
     for (const auto& each : cases) {
@@ -133,28 +137,150 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
     }
 }
 
-TEST_CASE("a doubtful header is refused before any task, and --header-line settles it") {
-    const std::pair<std::string, std::uint64_t> titles[] = {
-        {"Report:,Customers\nOwner:,Sales\n,\n", 4},
-        {"Report,Customers\n\n", 3},
-        {"Report:,Customers\n", 2}};
-    const auto check = [](const std::string& title, std::uint64_t line) {
+TEST_CASE("doubt about line 1 gives a warning, and --header-line settles it") {
+    std::vector<std::string> titles{"Report:,Customers\nOwner:,Sales\n,\n", "Report,Customers\n\n",
+                                    "Report:,Customers\n"};
+    for (const char* note : {"a b\n", "a,\n", "#a\n", "a:,b\n"}) {
+        std::string& notes = titles.emplace_back();
+        for (int count = 0; count < 31; ++count)
+            notes += std::string(note).insert(1, std::to_string(count));
+    }
+    for (const std::string& title : titles) {
         const std::string text = title + "name,mail\nAnn,a@x\nBo,b@x\n";
         CAPTURE(text);
-        CHECK(read_csv(text).tasks.starts_with("line 1: the header could be this line or line " +
-                                               std::to_string(line) + ";"));
+        CHECK(read_csv(text).tasks.starts_with('{'));
+        CHECK(read_csv(text).warnings.ends_with("give --header-line\n"));
+        const auto line = static_cast<std::uint64_t>(std::ranges::count(title, '\n')) + 1;
         CHECK(read_csv(text, {.header_line = line}).tasks.starts_with(R"({"name":"Ann",)"));
-    };
-    for (const auto& each : titles)
-        check(each.first, each.second);
-    for (const char* note : {"a b\n", "a,\n", "a b, c\n", "#a\n", "a:,b\n"}) {
-        std::string notes;
-        for (int count = 0; count < 31; ++count)
-            notes += note;
-        check(notes, 32);
     }
+    CHECK(read_csv("host,,team\ngate,,ops\nweb1,,shop\nweb2,,shop\n")
+              .tasks.starts_with(R"({"host":"gate",)"));
+}
+
+TEST_CASE("a rectangular table gives exactly its rows, wherever it has empty rows or pauses") {
+    std::mt19937 random(1); // NOLINT(cert-*): the same tables in each run
+    std::vector<std::string> names{"id", "first name", "Price [$]", "2024", "#", "Owner:", "a.b"};
+    const std::vector<std::string> values{
+        "",        "web",    "latest", "red shoes", "16.2", "NA",    "#1001",
+        "a@b.org", "/tmp/a", "Total:", " x",        "1,5",  "a;b;c", "x|y"};
+    for (int round = 0; round < 1000; ++round) {
+        std::ranges::shuffle(names, random);
+        const std::size_t width = 1 + (random() % 5);
+        if (width == 1 && names.front().find(' ') != std::string::npos)
+            continue; // above an empty row, this is a title
+        const char separator = usual_separators[random() % 4];
+        const std::string_view special =
+            width == 1 ? usual_separators : std::string_view(&separator, 1);
+        std::string text = names.front();
+        for (std::size_t column = 1; column < width; ++column)
+            text += separator + names[column];
+        text += '\n';
+        std::string expected;
+        for (auto count = random() % (round % 8 == 0 ? 40 : 8); count > 0; --count) {
+            while (random() % 4 == 0)
+                text += std::string((random() % 2) * (width - 1), separator) + "\n";
+            std::string task;
+            bool is_empty = true;
+            for (std::size_t column = 0; column < width; ++column) {
+                const std::string& value = values[random() % values.size()];
+                is_empty = is_empty && value.empty();
+                text +=
+                    value.find_first_of(special) == std::string::npos ? value : '"' + value + '"';
+                text += column + 1 < width ? separator : '\n';
+                task += (column == 0 ? "{\"" : ",\"") + names[column] + "\":\"" + value + '"';
+            }
+            expected += is_empty ? "" : task + "}\n";
+        }
+        CAPTURE(text);
+        const std::size_t cut = random() % text.size();
+        input_reader reader({.format = input_format::csv});
+        std::string tasks;
+        const auto read = [&](std::string_view chunk, more_input more) {
+            const record_batch& batch = reader.read(chunk, more);
+            REQUIRE_FALSE(batch.fault);
+            for (const record& each : batch.records)
+                tasks.append(each.body).append(each.fault).append("\n");
+        };
+        read(text.substr(0, cut), round % 3 == 0 ? more_input::paused : more_input::expected);
+        read(text.substr(cut), more_input::none);
+        REQUIRE(tasks == expected);
+    }
+}
+
+TEST_CASE("the header decides the separator") {
+    for (const std::string title : {"", "Sales, May\n\n"})
+        CHECK(read_csv(title + "a;b, EUR\n\"x;y\";1,5\n\"z;y\";2,5\n\"z;x\";3,5\n")
+                  .mentions(R"({"a":"x;y",)"));
+    CHECK(read_csv("id,tags\n1,a;b;c,\n2,d;e;f,\n").mentions(R"({"id":"1","tags":"a;b;c"})"));
+    const std::string text = "a,b,c\nx,\"1,5\"\t,\"2\"\t\ny,\"3\"\t,\"4\"\t\nz,\"5\"\t,\"6\"\t\n";
+    CHECK(read_csv(text).tasks.starts_with(R"({"a":"x","b":"1,5","c":"2"})"));
+    CHECK(read_csv(text).warnings.starts_with("line 2: spaces and tabs after a closing quote"));
+    CHECK(read_csv(text, {.quoting = csv_quoting::on}).tasks.starts_with("2: text follows"));
+}
+
+TEST_CASE("advice has a line number only if the table starts there") {
+    const std::string settings = "[Run],,\nVersion,4,\nBy,lab,\nKit,A,\nLanes,2,\n,,\n[Data],,\n";
+    CHECK(read_csv(settings + "id,organ,lab\nS1,lung,x\nS2,skin,y\n").mentions("--header-line 8;"));
+    std::string comments;
+    for (int count = 0; count < 30; ++count)
+        comments += "# a note\n";
+    for (const std::string& each :
+         {settings, comments + "a,b\n1,2\n", std::string("host,team\ngate,ops,x\nweb1,shop,y\n")})
+        CHECK(read_csv(each).mentions("--header-line with the line number"));
+}
+
+TEST_CASE("a header that looks like data, or has no rows, is reported") {
+    for (const char* each : {"logo,https://x.org/a\nmap,none\n", "ann@x.org\nbo@x.org\n",
+                             "/srv/a\n/opt/b\n", "C:\\a\nD:\\b\n", "in/a.jpg\nout/b.png\n",
+                             "a.jpg\nb.jpg\n", "in/a\nin/b\n", "sea,photo\n"}) {
+        CAPTURE(each);
+        CHECK(read_csv(each).warnings.find("give --no-header") != std::string::npos);
+        CHECK(read_csv(each, {.header_line = 1}).warnings.empty());
+    }
+    CHECK(read_csv("km/h,user.id,@type,hits@10\n1,2,a,3\n").warnings.empty());
+    CHECK(read_csv("").warnings.starts_with("the input has no header"));
+}
+
+TEST_CASE("a repeated header is recognised by its cells") {
+    for (const std::string header : {"\ufeff\"a\",\"b\"\r\n", " a , b ,\n"}) {
+        const std::string text = "a,b\n1,2\n" + header + "3,4\n";
+        for (const csv_options& each : {csv_options{}, csv_options{.columns = {"x", "y"}}}) {
+            CHECK(read_csv(text, each).tasks == read_csv("a,b\n1,2\n3,4\n", each).tasks);
+            CHECK(read_csv(text, each).warnings.ends_with("repeats the header, and is skipped\n"));
+        }
+    }
+    CHECK(read_csv("url\na\nurl\n").mentions(R"({"url":"url"})"));
+    CHECK(read_csv("url\na\nurl\n").warnings.starts_with("line 3 repeats the header, but"));
+    CHECK(read_csv("0,1\n1,0\n").mentions(R"({"0":"1","1":"0"})"));
+    CHECK(read_csv("a,b\nb,b\n").mentions(R"({"a":"b","b":"b"})"));
+}
+
+TEST_CASE("a header in another order stops the input, and --header-line continues there") {
+    const std::string text = "a,b\n1,2\n\ufeff\"b\",a\n3,4\n";
+    CHECK(read_csv(text).tasks.starts_with("{\"a\":\"1\",\"b\":\"2\"}\nline 3: the header is"));
+    CHECK(read_csv(text).tasks.ends_with("--header-line 3"));
+    CHECK(read_csv(text, {.header_line = 3}).tasks == "{\"b\":\"3\",\"a\":\"4\"}\n");
+}
+
+TEST_CASE("a pause ends the sample once there is a header and a row") {
+    input_reader reader({.format = input_format::csv});
+    for (const char* each : {"Guests\n\n", "a,b\n", "1,\"x\n"}) {
+        const record_batch& batch = reader.read(each, more_input::paused);
+        REQUIRE_FALSE(batch.fault);
+        CHECK(batch.records.empty());
+    }
+    CHECK(reader.read("y\"\n2,", more_input::expected).unparsed == "Guests\n\na,b\n1,\"x\ny\"\n");
+    const record_batch& batch = reader.read("", more_input::paused);
+    REQUIRE(batch.records.size() == 1);
+    CHECK(batch.records.front().body == R"({"a":"1","b":"x\ny"})");
+    CHECK(batch.unparsed.empty());
+    input_reader unnamed({.format = input_format::csv});
+    CHECK(unnamed.read("a,b,\n1,2,x\n", more_input::paused).records.size() == 1);
+}
+
+TEST_CASE("a single column of lists is not taken for a title and a table") {
     for (const char* lists : {"to\na@x;b@x;c@x\nd@x;e@x;f@x\n", "to\nann;bo;cy\ndi;ed;fay\n"}) {
-        CHECK(read_csv(lists).tasks.starts_with("line 1: the header could be"));
+        CHECK(read_csv(lists).tasks.starts_with("line 1: the header is unclear"));
         CHECK(read_csv(lists, {.allows_ragged_rows = true}).tasks.starts_with("line 1: "));
         CHECK(read_csv(lists, {.separator = ';'}).warnings.starts_with("line 2 is the header"));
         CHECK(read_csv(lists, {.header_line = 1}).tasks.starts_with(R"({"to":"a)"));
@@ -166,7 +292,7 @@ TEST_CASE("a row that may be a header is reported, and an ordinary gap is not") 
               .warnings.starts_with("line 3 becomes a task"));
     CHECK(read_csv("Report,Sales\nname,age\nAnn,3\nBo,4\n")
               .warnings.starts_with("line 2 becomes a task"));
-    CHECK(read_csv("Sales,,May\na,b,c\nx,y,z\n").tasks.starts_with("line 1: the header could be"));
+    CHECK(read_csv("Sales,,May\na,b,c\nx,y,z\n").warnings.starts_with("line 2 becomes a task"));
     CHECK(read_csv("name,age\nAnn,3\n\nBo,4\nCy,5\n").warnings.empty());
     CHECK(read_csv("name,town\n\nAnn,Leeds\n\nBo,Oslo\n").warnings.empty());
 }
@@ -234,6 +360,8 @@ TEST_CASE("quotes do not join rows silently") {
 }
 
 TEST_CASE("spaces can surround a quoted cell") {
+    CHECK(read_csv("a,b\n\"x\" ,\"y\" \n").mentions(R"({"a":"x","b":"y"})"));
+    CHECK(read_csv("a,b\n\"x\" \"y\",1\n").mentions("2: text follows a closing quote"));
     CHECK(read_csv("\"a\", \"b\"\n\"x\",  \"y, \"\"z\"\"\" \n")
               .mentions(R"({"a":"x","b":"y, \"z\""})"));
     CHECK(read_csv("a,b\n1, \"Big\" desk\n").mentions(R"("b":" \"Big\" desk")"));

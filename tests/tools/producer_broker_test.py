@@ -420,6 +420,48 @@ class ProducerTest(unittest.TestCase):
         with open(path, "rb") as file:
             return file.read()
 
+    def start_csv(self):
+        """Returns a producer whose stdin stays open, and its new file of rejects."""
+        self.declare()
+        path = self.file_with(b"")
+        os.remove(path)
+        process = self.enterContext(subprocess.Popen([PRODUCER, "-qu", URL, "--csv", "--rejects", path, self.queue],
+                                                     stdin=subprocess.PIPE, bufsize=0))
+        self.addCleanup(process.kill)
+        until(lambda: os.path.exists(path), "the file of rejects")
+        return process, path
+
+    def test_csv_rows_are_published_when_the_input_pauses(self):
+        process, path = self.start_csv()
+        process.stdin.write(b"a,b\n\n1,2\n\n3,")
+        until(lambda: self.count() == 1, "the complete row")
+        process.communicate(b"4\n", 60)
+        self.assertEqual(self.bodies(), [b'{"a":"1","b":"2"}', b'{"a":"3","b":"4"}'])
+        self.assertEqual((process.returncode, self.content_of(path)), (0, b""))
+
+    def test_rejects_hold_an_incomplete_csv_sample(self):
+        process, path = self.start_csv()
+        for piece, saved in ((b"Guests\n\na,", b"Guests\n\n"), (b"b\n1,", b"Guests\n\na,b\n")):
+            process.stdin.write(piece)
+            until(lambda: self.content_of(path) == saved, "the complete lines")
+
+    def test_rejects_hold_what_was_read_of_csv_that_stops_the_producer(self):
+        self.declare()
+        for text, left in ((b"a,a\n1,2", b"a,a\n1,2\n"), (b"a,b\n1,2\n3\nb,a\n4,5\n", b"a,b\n3\nb,a\n4,5\n")):
+            for old in (b"", text):
+                path = self.file_with(old)
+                done = producer("--csv", "--rejects", path, self.queue, stdin=text)
+                self.assertEqual((done.code, self.content_of(path)), (65, left))
+            done = producer("--csv", "--rejects", "/dev/stdout", self.queue, stdin=text)
+            self.assertEqual(done.stdout.encode(), left)
+
+    def test_a_csv_header_can_follow_megabytes_of_skipped_lines(self):
+        self.declare()
+        path, start = self.file_with(b""), MORE_THAN_PIPES_HOLD * 6 + b"a,b\n"
+        done = producer("--csv", "--header-line", "2401", "--rejects", path, self.queue, stdin=start + b"1,2\n3\n")
+        self.assertEqual((done.code, self.bodies()), (65, [b'{"a":"1","b":"2"}']))
+        self.assertTrue(self.content_of(path) == start + b"3\n")
+
     def test_rejects_can_be_fed_again_through_a_pipe_into_the_same_file(self):
         self.declare()
         path = self.file_with(MORE_THAN_PIPES_HOLD)

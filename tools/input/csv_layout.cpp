@@ -17,10 +17,9 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::string_view usual_separators = ",;\t|";
 constexpr std::size_t sample_row_count = 30;
-constexpr std::size_t notes_row_count = 1'000; // are sampled if the first rows look like notes
 constexpr std::size_t shown_name_size = 40;
+constexpr std::string_view header_remedy = "give --header-line with the line number of the header";
 
 std::string quoted_name(std::string_view name) {
     return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
@@ -40,26 +39,29 @@ bool starts_like_r_table(std::string_view text) {
 /// Finds a layout step by step. Each step can set its fault.
 class layout_finder {
   public:
-    layout_finder(std::string_view text, more_input more, const csv_options& options)
+    layout_finder(std::string_view text, std::uint64_t line, more_input more,
+                  const csv_options& options)
         : text_(text.substr(0, csv_sample_size_max)),
           is_whole_(more == more_input::none && text.size() <= csv_sample_size_max),
           can_grow_(more != more_input::none && text.size() <= csv_sample_size_max),
-          is_hurried_(more == more_input::abandoned),
+          more_(more),
           options_(options),
-          layout_{.separator = options.separator} {}
+          layout_{.separator = options.separator, .first_line = line} {}
 
     std::variant<csv_layout, missing_lines> find() {
-        skip_known_lines();
+        layout_.preamble_size = text_.starts_with(utf8_mark) ? utf8_mark.size() : 0;
         layout_.is_r_table = !layout_.separator && options_.quoting != csv_quoting::off &&
                              starts_like_r_table(rest());
         if (layout_.is_r_table)
             layout_.separator = ' ';
-        const std::vector<csv_sample> samples = take_samples();
+        std::vector<csv_sample> samples = take_samples();
         if (samples.empty())
             return missing_;
         if (row_count() > 1)
             layout_.fault = check_csv_format(rest());
-        const csv_sample sample = choose_sample(samples);
+        const csv_sample sample = choose_sample(std::move(samples));
+        if (more_ == more_input::paused && can_grow_ && !has_header_and_row(sample))
+            return missing_;
         layout_.separator = sample.separator;
         if (sample.rows.empty())
             check_missing_header();
@@ -67,14 +69,9 @@ class layout_finder {
             return std::move(layout_);
         const auto table =
             std::span(sample.rows).subspan(is_header_known() ? 0 : find_header(sample));
-        const bool may_be_notes = !is_header_known() && looks_like_notes(table);
-        if (may_be_notes && lacks_lines_after_notes())
-            return missing_;
         check_quoting(table);
         if (!is_header_known())
             check_header(sample, table);
-        if (may_be_notes)
-            check_for_later_table(table.front());
         if (options_.lacks_header)
             number_columns(table.front());
         else
@@ -90,28 +87,6 @@ class layout_finder {
             layout_.fault = {std::move(problem), std::move(remedy)};
     }
 
-    void skip_line() {
-        const std::size_t end = std::min(rest().find_first_of("\r\n"), rest().size());
-        const std::size_t end_size = rest().substr(end).starts_with("\r\n") ? 2 : 1;
-        layout_.preamble_size += std::min(end + end_size, rest().size());
-        ++layout_.first_line;
-    }
-
-    /// The byte order mark, Excel's `sep=;`, and all lines before --header-line.
-    void skip_known_lines() {
-        layout_.preamble_size = text_.starts_with(utf8_mark) ? utf8_mark.size() : 0;
-        std::string_view first = rest().substr(0, rest().find_first_of("\r\n"));
-        first.remove_prefix(first.starts_with('"') ? 1 : 0);
-        if (first.starts_with("sep=") && first.size() > 4 &&
-            static_cast<unsigned char>(first[4]) < 0x80 &&
-            first.find_first_not_of(std::string{first[4], '"'}, 4) == std::string_view::npos) {
-            layout_.separator = options_.separator.value_or(first[4]);
-            skip_line();
-        }
-        while (layout_.first_line < options_.header_line.value_or(0) && !rest().empty())
-            skip_line();
-    }
-
     csv_sample sample_with(std::optional<char> separator) const {
         return take_sample(rest(), is_whole_, {separator, options_.quoting, layout_.is_r_table},
                            layout_.first_line, row_count());
@@ -120,29 +95,40 @@ class layout_finder {
         return layout_.separator && is_header_known() ? 1 : sample_row_count;
     }
 
-    /// Notes how many lines are missing. The last row may be complete but for the LF after its CR.
-    bool lacks_rows(const csv_sample& sample, std::size_t count) {
-        if (sample.rows.size() >= count)
+    bool has_header_and_row(const csv_sample& sample) const {
+        if (is_header_known())
+            return sample.rows.size() > (options_.lacks_header ? 0U : 1U);
+        if (sample.rows.size() < 2 || std::ranges::all_of(sample.rows, is_comment))
             return false;
-        missing_.count = count - sample.rows.size() - 1;
-        return true;
+        // The last row may be the header below a title.
+        return find_first_full_row(sample) + 1 < sample.rows.size() ||
+               has_number(sample.rows.back());
     }
 
     /// One for each possible separator; none if more text is needed.
     std::vector<csv_sample> take_samples() {
+        const std::size_t needed = more_ == more_input::expected ? row_count() : 1;
         std::vector<csv_sample> result;
         for (const char each : layout_.separator ? std::string(1, *layout_.separator)
                                                  : std::string(usual_separators)) {
             result.push_back(sample_with(each));
-            if (can_grow_ && lacks_rows(result.back(), is_hurried_ ? 1 : row_count()))
+            if (const std::size_t count = result.back().rows.size(); can_grow_ && count < needed) {
+                missing_.count = needed - count - 1; // a row may lack only the LF after its CR
                 return {};
+            }
         }
         return result;
     }
 
-    csv_sample choose_sample(const std::vector<csv_sample>& samples) {
+    csv_sample choose_sample(std::vector<csv_sample> samples) {
         if (layout_.separator)
             return samples.front();
+        // If the first row is no title, a separator that it lacks is only a character in the
+        // values.
+        if (std::ranges::any_of(samples, fits_first_row))
+            std::erase_if(samples, [](const csv_sample& each) {
+                return each.rows.empty() || each.rows.front().cells.size() == 1;
+            });
         const auto score = [this](const csv_sample& each) {
             return count_agreeing_rows(each, options_.header_line.has_value());
         };
@@ -208,70 +194,38 @@ class layout_finder {
                  std::string(quoting_remedy));
     }
 
-    void fail_between(const sample_row& header, const sample_row& rival) {
-        fail(fmt::format("line {}: the header could be this line or line {}", header.line,
-                         rival.line),
-             fmt::format(
-                 "if line {0} is a title, give --header-line {1}; if {2}, give --header-line {0}",
-                 header.line, rival.line,
-                 header.cells.size() == 1 ? "there is only one column" : "it is the header"));
-    }
-
-    /// Refuses a header that could as well be a title.
+    /// Refuses a line that cannot be the header, and is not clearly a title either.
     void check_header(const csv_sample& sample, std::span<const sample_row> table) {
         const sample_row& header = table.front();
         const std::size_t index = sample.rows.size() - table.size();
+        if (sample.rows.size() == sample_row_count && std::ranges::all_of(sample.rows, is_comment))
+            return fail(fmt::format("lines {} to {} look like comments", sample.rows.front().line,
+                                    sample.rows.back().line),
+                        std::string(header_remedy));
         if (index > 0 && !options_.separator && may_be_column_of_lists(sample, index))
-            return fail_between(sample.rows.front(), header);
-        if (const sample_row* const rival = find_rival_header(table))
-            return fail_between(header, *rival);
-        // Only the first column, the index of pandas and R, commonly lacks its name.
-        const auto named = std::span(header.cells).first(header.width());
-        if (options_.columns.empty() && !options_.allows_ragged_rows &&
-            std::ranges::count(named, "") > 0 && !named.front().empty() &&
-            may_have_second_header(table))
-            return fail_between(header, table[1]);
-        const sample_row& full = sample.rows[find_first_full_row(sample)];
-        if (full.line <= header.line || allows_wider_rows() || has_row_names(table))
+            return fail_as_too_narrow(sample.rows.front(), nullptr);
+        if (options_.allows_ragged_rows || !options_.columns.empty() || has_row_names(table))
             return;
-        const auto is_name = [](const std::string& cell) { return !trimmed(cell).empty(); };
-        if (std::ranges::count_if(header.cells, is_name) == 1 || !has_number(full))
-            fail_between(header, full);
+        const sample_row* const wider = find_wider_header(table);
+        const sample_row& full =
+            wider != nullptr ? *wider : sample.rows[find_first_full_row(sample)];
+        const bool lacks_cells = full.width() > header.cells.size() && !has_number(full);
+        if (full.line > header.line && (index > 0 || has_one_value(header) || lacks_cells))
+            fail_as_too_narrow(header, index == 0 ? wider : nullptr);
     }
 
-    bool allows_wider_rows() const {
-        return options_.allows_ragged_rows || !options_.columns.empty();
-    }
-
-    /// The first lines, as far as notes are searched for a table.
-    csv_sample sample_lines() const {
-        return take_sample(rest(), is_whole_, {std::nullopt, csv_quoting::off}, 1, notes_row_count);
-    }
-    bool lacks_lines_after_notes() {
-        return can_grow_ && !is_hurried_ && lacks_rows(sample_lines(), notes_row_count);
-    }
-
-    /// Notes can fill the whole sample, and so also mislead the choice of the separator.
-    void check_for_later_table(const sample_row& header) {
-        const csv_sample lines = sample_lines();
-        const std::size_t end =
-            std::max(header.end, lines.rows.empty() ? 0 : lines.rows.back().end);
-        const std::string_view text =
-            rest().substr(0, end).substr(header.end - header.source.size());
-        for (const char each : options_.separator ? std::string(1, *options_.separator)
-                                                  : std::string(usual_separators)) {
-            const csv_sample sample =
-                take_sample(text, true, {each, options_.quoting}, header.line, notes_row_count);
-            if (sample.rows.empty())
-                continue;
-            const sample_row* later =
-                each == layout_.separator ? find_rival_header(sample.rows) : nullptr;
-            if (later == nullptr && !(allows_wider_rows() && layout_.separator))
-                later = find_wider_table(std::span(sample.rows).subspan(1), header.width());
-            // If the wider rows start at once, there are no notes, and the header only lacks names.
-            if (later != nullptr && later != &sample.rows[1])
-                return fail_between(header, *later);
-        }
+    /// The remedy has the number of a line only where the rows leave no doubt about it.
+    void fail_as_too_narrow(const sample_row& row, const sample_row* header) {
+        std::string remedy(header_remedy);
+        if (header != nullptr && !looks_like_header(row.cells))
+            remedy = fmt::format("if it is a title, give --header-line {}", header->line);
+        else if (row.cells.size() == 1)
+            remedy += ", even if there is only one column";
+        remedy += "; if names are missing, give --columns NAME,NAME,… or --ragged";
+        fail(fmt::format(
+                 "line {}: the header is unclear, because rows below are wider than this line",
+                 row.line),
+             std::move(remedy));
     }
 
     void number_columns(const sample_row& first) {
@@ -289,6 +243,8 @@ class layout_finder {
         const sample_row& header = table.front();
         layout_.preamble_size += header.end;
         layout_.first_line = header.next_line;
+        layout_.header = header.cells;
+        layout_.header_line = header.line;
         if (!header.fault.empty())
             return fail(fmt::format("line {}: {}", header.line, header.fault),
                         "if this line is not the header, give --header-line");
@@ -322,21 +278,25 @@ class layout_finder {
 
     void warn_of_doubtful_header(std::span<const sample_row> table) {
         const sample_row& header = table.front();
-        // A `#` alone is a usual name for a column of row numbers.
-        if (const std::string_view first = trimmed(header.cells.front());
-            first.starts_with('#') && first != "#") {
+        const auto warn = [&](std::string_view doubt) {
             layout_.warnings.push_back(
-                fmt::format("line {} is taken as the header, although it starts with '#'; if it "
-                            "is a comment, give --header-line",
-                            header.line));
-        } else if (has_number(header)) {
-            layout_.warnings.push_back(
-                fmt::format("line {} is taken as the header, although it has a number; if it is a "
-                            "task, give --no-header, and if it is a title, --header-line",
-                            header.line));
-        } else if (may_have_second_header(table)) {
-            layout_.warnings.push_back(describe_possible_header(table[1].line));
-        }
+                fmt::format("line {} is taken as the header, although it {}", header.line, doubt));
+        };
+        const auto is_wider = [&](const sample_row& row) {
+            return row.width() > header.width() && row.width() <= header.cells.size();
+        };
+        const std::string_view first = trimmed(header.cells.front());
+        if (first.starts_with('#') && first != "#") // a usual name for a column of row numbers
+            warn("starts with '#'; if it is a comment, give --header-line");
+        else if (has_number(header) || starts_with_address(table))
+            warn("looks like data; if it is a task, give --no-header, and if it is a title, "
+                 "--header-line");
+        else if (first.ends_with(':') || (header.width() == 1 && header.cells.size() > 1))
+            warn("looks like a title; if it is one, give --header-line");
+        else if (std::ranges::any_of(table, is_wider))
+            warn("has no name for the last column; if it is a title, give --header-line");
+        else if (const sample_row* const second = find_second_header(table))
+            layout_.second_header_line = second->line;
     }
 
     void name_columns(const sample_row& header) {
@@ -394,7 +354,7 @@ class layout_finder {
     std::string_view text_;
     bool is_whole_;
     bool can_grow_;
-    bool is_hurried_;
+    more_input more_;
     const csv_options& options_;
     csv_layout layout_;
     missing_lines missing_;
@@ -402,15 +362,9 @@ class layout_finder {
 
 } // namespace
 
-std::variant<csv_layout, missing_lines> find_layout(std::string_view text, more_input more,
-                                                    const csv_options& options) {
-    return layout_finder(text, more, options).find();
-}
-
-std::string describe_possible_header(std::uint64_t line) {
-    return fmt::format("line {0} becomes a task, although it looks like a header; if it is one, "
-                       "give --header-line {0}",
-                       line);
+std::variant<csv_layout, missing_lines> find_layout(std::string_view text, std::uint64_t line,
+                                                    more_input more, const csv_options& options) {
+    return layout_finder(text, line, more, options).find();
 }
 
 } // namespace taskwire::tools

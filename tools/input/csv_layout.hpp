@@ -33,10 +33,13 @@ struct csv_column {
 struct csv_layout {
     std::optional<char> separator = {}; // none for a single column
     std::vector<csv_column> columns = {};
-    bool is_r_table = false;       // as R's write.table writes it by default
-    bool may_lack_quoting = false; // it has tabs, and its first rows need no quotes
-    std::size_t preamble_size = 0; // bytes before the first row
-    std::uint64_t first_line = 1;  // of the first row
+    std::vector<std::string> header = {}; // its cells, whatever --columns says
+    std::uint64_t header_line = 0;        // 0 if there is none
+    std::uint64_t second_header_line = 0; // of a row that looks like one, or 0
+    bool is_r_table = false;              // as R's write.table writes it by default
+    bool may_lack_quoting = false;        // it has tabs, and its first rows need no quotes
+    std::size_t preamble_size = 0;        // bytes before the first row
+    std::uint64_t first_line = 1;         // of the first row
     std::vector<std::string> warnings = {};
     std::optional<input_fault> fault = {};
 };
@@ -47,14 +50,13 @@ struct missing_lines {
     std::size_t count = 0;
 };
 
+inline constexpr std::string_view usual_separators = ",;\t|";
 inline constexpr std::size_t csv_sample_size_max = std::size_t{1} << 20U;
 
-/// Finds the layout from the start of a file in UTF-8. The result does not depend on how much more
-/// text it gets than it needs.
-std::variant<csv_layout, missing_lines> find_layout(std::string_view text, more_input more,
-                                                    const csv_options& options);
-
-std::string describe_possible_header(std::uint64_t line);
+/// Finds the layout from UTF-8 text that starts at `line`, which is that of --header-line if it is
+/// given. The result does not depend on how much more text it gets than it needs.
+std::variant<csv_layout, missing_lines> find_layout(std::string_view text, std::uint64_t line,
+                                                    more_input more, const csv_options& options);
 
 inline constexpr std::string_view joined_rows =
     "a quoted cell spans lines that look like complete rows";

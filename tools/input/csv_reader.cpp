@@ -11,22 +11,60 @@
 
 namespace taskwire::tools {
 
+namespace {
+
+/// The separator that Excel's line `sep=;` declares.
+std::optional<char> parse_separator_line(std::string_view line) {
+    line.remove_prefix(line.starts_with(utf8_mark) ? utf8_mark.size() : 0);
+    line.remove_prefix(line.starts_with('"') ? 1 : 0);
+    if (line.starts_with("sep=") && line.size() > 4 && static_cast<unsigned char>(line[4]) < 0x80 &&
+        line.find_first_not_of(std::string{line[4], '"'}, 4) == std::string_view::npos)
+        return line[4];
+    return std::nullopt;
+}
+
+std::string describe_lack_of_tasks(std::uint64_t header_line) {
+    if (header_line == 0)
+        return "the input has no header and no rows";
+    return fmt::format(
+        "line {} is taken as the header, and no task follows it; if it is data, give --no-header",
+        header_line);
+}
+
+} // namespace
+
 void csv_reader::read(std::string_view chunk, more_input more, record_batch& out) {
     const bool is_last = more == more_input::none;
     bodies_.clear();
     buffer_.erase(0, taken_);
+    sample_start_ -= std::min(taken_, sample_start_);
     dropped_ += std::exchange(taken_, 0);
     buffer_ += chunk;
     if (!scanner_)
         try_to_start(chunk, more, out);
-    if (!scanner_)
-        return;
+    if (scanner_)
+        read_rows(is_last, out);
+    if (!scanner_ || out.fault)
+        report_unparsed(is_last, out);
+    else if (is_last && number_ == 0 && is_header_detected())
+        out.warnings.push_back(describe_lack_of_tasks(layout_.header_line));
+}
+
+void csv_reader::report_unparsed(bool is_last, record_batch& out) {
+    const std::string_view rest = std::string_view(buffer_).substr(taken_);
+    out.unparsed = is_last ? rest : rest.substr(0, rest.find_last_of("\r\n") + 1);
+    out.unparsed_at = dropped_ + taken_;
+}
+
+void csv_reader::read_rows(bool is_last, record_batch& out) {
     while (const csv_row* const row =
                scanner_->scan(std::string_view(buffer_).substr(taken_), is_last)) {
         // The last row may lack its line end.
         const bool spans_lines = scanner_->next_line() > row->line + (is_last ? 0 : 1);
         if (!is_in_large_row_ && row->size <= size_max_) {
             add_row(*row, spans_lines, out);
+            if (out.fault)
+                return;
             continue;
         }
         add_piece(row->size, row->line, true, out);
@@ -43,18 +81,45 @@ void csv_reader::read(std::string_view chunk, more_input more, record_batch& out
 }
 
 void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out) {
+    const std::string_view source = std::string_view(buffer_).substr(taken_, row.size);
+    const header_match match = match_header(row, source);
+    if (match == header_match::other_order) {
+        out.fault = {
+            fmt::format("line {}: the header is repeated with its columns in another order",
+                        row.line),
+            fmt::format("to continue from there, read the same input with --header-line {}{}",
+                        row.line,
+                        options_.columns.empty() ? "" : ", and --columns in the new order")};
+        return;
+    }
     const std::size_t at = std::exchange(taken_, taken_ + row.size);
-    const std::string_view source = std::string_view(buffer_).substr(at, row.size);
-    watch_for_header(row, out);
+    if (match == header_match::same_order) {
+        const bool is_skipped = named_width_ > 1;
+        out.warnings.push_back(fmt::format(
+            "line {} repeats the header, {}", row.line,
+            is_skipped ? "and is skipped"
+                       : "but becomes a task, because it could be a value of the only column"));
+        follows_empty_row_ = false;
+        if (is_skipped)
+            return;
+    } else if (is_header_detected() && !has_reported_header_) {
+        layout_.separator ? watch_for_header(row, out) : watch_single_column(row, source, out);
+    }
     // In a single column, `""` is how writers tell an empty value from an empty line.
     const bool is_quoted_value = keys_.size() == 1 && source.starts_with('"');
-    if (!is_quoted_value && is_skipped(row, out))
+    if (row.is_empty() && !is_quoted_value &&
+        (!keeps_empty_rows_ || row.cells.size() < named_width_))
         return;
     if (layout_.may_lack_quoting && row.has_needless_quotes &&
         !std::exchange(has_reported_quotes_, true))
         out.warnings.push_back(
             fmt::format("line {}: quotes around a cell are removed, here and below; {}", row.line,
                         quoting_remedy));
+    if (row.has_space_after_quote && row.fault.empty() &&
+        !std::exchange(has_reported_quotes_, true))
+        out.warnings.push_back(fmt::format(
+            "line {}: spaces and tabs after a closing quote are removed, here and below",
+            row.line));
     std::string& body = bodies_.emplace_back();
     std::string fault = write_object(row, body);
     if (spans_lines && row.fault != unclosed_quote && options_.quoting == csv_quoting::detected &&
@@ -89,21 +154,35 @@ void csv_reader::add_piece(std::size_t size, std::uint64_t line, bool ends, reco
 /// A row of words after an empty row may start a table, unless another empty row follows it,
 /// or the two rows above and the one below are words, too.
 void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
-    if (has_reported_header_ || options_.header_line || options_.lacks_header)
-        return;
     const std::uint64_t previous = std::exchange(possible_header_line_, 0);
     const bool is_empty = row.is_empty();
     const bool follows_empty_row = std::exchange(follows_empty_row_, is_empty);
     if (is_empty)
         return;
     word_row_count_ = looks_like_header(row.cells) ? word_row_count_ + 1 : 0;
-    has_reported_header_ = previous != 0 && word_row_count_ < 4;
+    const bool follows_header = previous != 0 && word_row_count_ < 4;
+    has_reported_header_ = follows_header || row.line == layout_.second_header_line;
     if (has_reported_header_)
-        out.warnings.push_back(describe_possible_header(previous));
+        out.warnings.push_back(
+            fmt::format("line {} becomes a task, although it looks like a header; if the lines "
+                        "above it are a title, give --header-line",
+                        follows_header ? previous : row.line));
     else if (follows_empty_row && row.cells.size() > 1 && !row.cells[1].empty() &&
-             word_row_count_ > 0 && std::ranges::none_of(row.cells, is_missing_value) &&
-             !repeats_header(row))
+             word_row_count_ > 0 && std::ranges::none_of(row.cells, is_missing_value))
         possible_header_line_ = row.line;
+}
+
+/// Notes that are longer than the sample look like a single column, until their table starts.
+void csv_reader::watch_single_column(const csv_row& row, std::string_view source,
+                                     record_batch& out) {
+    has_reported_header_ = options_.columns.size() != 1 && !row.is_empty() &&
+                           !source.starts_with('"') &&
+                           source.find_first_of(usual_separators) != std::string_view::npos;
+    if (has_reported_header_)
+        out.warnings.push_back(
+            fmt::format("line {} has a separator, but rows are not split, because the header in "
+                        "line {} has none; if that line is a title, give --header-line",
+                        row.line, layout_.header_line));
 }
 
 /// Each attempt reads the buffer from its start, so it waits for the lines that the last one
@@ -114,11 +193,42 @@ void csv_reader::try_to_start(std::string_view chunk, more_input more, record_ba
     missing_.count -= std::min(added, missing_.count);
     if (missing_.count > 0 && more == more_input::expected && buffer_.size() <= csv_sample_size_max)
         return;
-    auto found = find_layout(buffer_, more, options_);
+    const bool has_sample = skip_known_lines(more == more_input::none);
+    if (sample_start_ > csv_sample_size_max) { // skipped lines must not fill the memory
+        taken_ = sample_start_;
+        out.preamble = std::string_view(buffer_).substr(0, taken_);
+    }
+    if (!has_sample)
+        return;
+    auto found =
+        find_layout(std::string_view(buffer_).substr(sample_start_), sample_line_, more, options_);
     if (auto* const layout = std::get_if<csv_layout>(&found))
         start(std::move(*layout), out);
     else
         missing_ = std::get<missing_lines>(found);
+}
+
+/// Skips `sep=;` and the lines before --header-line. Returns false if it needs more text.
+bool csv_reader::skip_known_lines(bool is_last) {
+    const std::uint64_t header_line = options_.header_line.value_or(1);
+    while (sample_line_ == 1 || sample_line_ < header_line) {
+        const std::string_view rest = std::string_view(buffer_).substr(sample_start_);
+        const bool is_cut = rest.size() > csv_sample_size_max;
+        csv_scanner lines({std::nullopt, csv_quoting::off}, sample_line_);
+        const csv_row* const line =
+            lines.scan(rest.substr(0, csv_sample_size_max), is_last && !is_cut);
+        if (line == nullptr)
+            return is_last || is_cut; // find_layout() reports it
+        const auto declared =
+            sample_line_ == 1 ? parse_separator_line(line->cells.front()) : std::nullopt;
+        if (!declared && sample_line_ >= header_line)
+            break;
+        if (!options_.separator)
+            options_.separator = declared;
+        sample_start_ += line->size;
+        ++sample_line_;
+    }
+    return true;
 }
 
 void csv_reader::start(csv_layout layout, record_batch& out) {
@@ -126,11 +236,13 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
     if (out.fault)
         return;
     out.warnings = std::move(layout.warnings);
-    taken_ = layout.preamble_size;
+    taken_ = sample_start_ + layout.preamble_size;
     out.preamble = std::string_view(buffer_).substr(0, taken_);
-    scanner_.emplace(csv_dialect{layout.separator, options_.quoting, layout.is_r_table},
-                     layout.first_line);
     layout_ = std::move(layout);
+    scanner_.emplace(dialect(), layout_.first_line);
+    header_ = csv_header(layout_.header);
+    if (!options_.lacks_header && options_.columns.size() > 1)
+        given_names_ = csv_header(options_.columns);
     for (const csv_column& each : layout_.columns) {
         append_json_string(keys_.emplace_back(), each.key);
         if (!each.name.empty() || options_.lacks_header)
@@ -138,23 +250,20 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
     }
 }
 
-/// Files that were joined with `cat` do.
-bool csv_reader::repeats_header(const csv_row& row) const {
-    const auto is_name = [](std::string_view cell, const csv_column& column) {
-        return trimmed(cell.substr(cell.starts_with(utf8_mark) ? utf8_mark.size() : 0)) ==
-               column.name;
-    };
-    return named_width_ > 1 && !options_.lacks_header && row.cells.size() >= named_width_ &&
-           std::ranges::mismatch(row.cells, layout_.columns, is_name).in1 == row.cells.end();
-}
-
-bool csv_reader::is_skipped(const csv_row& row, record_batch& out) const {
-    if (row.is_empty())
-        return !keeps_empty_rows_ || row.cells.size() < named_width_;
-    if (!repeats_header(row))
-        return false;
-    out.warnings.push_back(fmt::format("line {} repeats the header, and is skipped", row.line));
-    return true;
+header_match csv_reader::match_header(const csv_row& row, std::string_view source) const {
+    // The byte order mark of a joined file hides the quote of its first cell.
+    csv_scanner scanner(dialect(), row.line);
+    const csv_row* const decoded =
+        source.starts_with(utf8_mark) ? scanner.scan(source.substr(utf8_mark.size()), true) : &row;
+    if (decoded == nullptr)
+        return header_match::none;
+    const header_match match = header_.compare(decoded->cells);
+    if (match != header_match::none && !header_.has_only_numbers())
+        return match;
+    // Numbers and given names count only as the keys in their own order.
+    const header_match keys =
+        options_.columns.empty() ? match : given_names_.compare(decoded->cells);
+    return keys == header_match::same_order ? keys : header_match::none;
 }
 
 /// Returns what is wrong with the row, or "".

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <input/csv_header.hpp>
 #include <input/csv_layout.hpp>
 #include <input/csv_scanner.hpp>
 #include <input/record.hpp>
@@ -27,19 +28,30 @@ class csv_reader {
 
   private:
     void try_to_start(std::string_view chunk, more_input more, record_batch& out);
+    bool skip_known_lines(bool is_last);
     void start(csv_layout layout, record_batch& out);
+    void read_rows(bool is_last, record_batch& out);
+    void report_unparsed(bool is_last, record_batch& out);
     void add_row(const csv_row& row, bool spans_lines, record_batch& out);
     void add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out);
     void watch_for_header(const csv_row& row, record_batch& out);
-    bool repeats_header(const csv_row& row) const;
-    bool is_skipped(const csv_row& row, record_batch& out) const;
+    void watch_single_column(const csv_row& row, std::string_view source, record_batch& out);
+    header_match match_header(const csv_row& row, std::string_view source) const;
+    csv_dialect dialect() const {
+        return {layout_.separator, options_.quoting, layout_.is_r_table};
+    }
+    bool is_header_detected() const { return !options_.header_line && !options_.lacks_header; }
     std::string write_object(const csv_row& row, std::string& out) const;
 
     csv_options options_;
     bool keeps_empty_rows_;
     std::size_t size_max_;
     missing_lines missing_;
+    std::size_t sample_start_ = 0;  // in buffer_
+    std::uint64_t sample_line_ = 1; // its line
     csv_layout layout_;
+    csv_header header_;
+    csv_header given_names_;             // by --columns
     std::optional<csv_scanner> scanner_; // once the layout is known
     std::vector<std::string> keys_;      // of the columns, in JSON
     std::size_t named_width_ = 0;        // the cells that a row must have

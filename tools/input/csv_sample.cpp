@@ -35,10 +35,6 @@ bool is_name(std::string_view cell) {
     return !cell.empty() && is_letter(cell.front()) && std::ranges::all_of(cell, is_allowed);
 }
 
-bool has_one_value(const sample_row& row) {
-    return std::ranges::count_if(row.cells, is_filled) == 1;
-}
-
 bool has_several_words(const sample_row& row) {
     return row.cells.front().find(' ') != std::string::npos;
 }
@@ -52,19 +48,24 @@ bool is_data(std::string_view cell) {
     return cell.find_first_of("0123456789@/") != std::string_view::npos;
 }
 
+/// A URL or a mail address.
 bool is_address(std::string_view cell) {
-    return cell.find('@', 1) != std::string_view::npos ||
-           cell.find("://") != std::string_view::npos;
+    const std::size_t at = cell.find('@', 1);
+    return (at != std::string_view::npos && at + 1 < cell.size() && is_letter(cell[at + 1])) ||
+           cell.starts_with("www.") || cell.find("://") != std::string_view::npos;
 }
 
-/// As in `Owner:,Sales`.
-bool is_label_and_value(const sample_row& row) {
-    return row.width() > 1 && row.cells[0].ends_with(':') && !row.cells[1].ends_with(':');
-}
-
-/// A sentence that was split at its punctuation.
-bool is_prose(const sample_row& row) {
-    return row.cells.size() > 1 && row.cells[1].starts_with(' ');
+/// `km/h` and `user.id` are names, unless the value `below` has the same folder or extension.
+bool is_path(std::string_view cell, std::string_view below) {
+    const std::size_t dot = cell.rfind('.');
+    const bool has_extension = dot != std::string_view::npos && dot + 1 < cell.size() &&
+                               cell.size() - dot <= 5 && is_letter(cell[dot + 1]);
+    const std::size_t slash = cell.find_first_of("/\\");
+    if (slash == std::string_view::npos)
+        return has_extension && below.ends_with(cell.substr(dot));
+    const bool has_root = cell.find_first_not_of(".~") == slash || cell.find(':') == 1;
+    return has_root || (has_extension && dot > slash) ||
+           below.starts_with(cell.substr(0, slash + 1));
 }
 
 /// True if `heading` has a word in this column, and all values of `rows` there are data.
@@ -81,6 +82,14 @@ bool names_data(const sample_row& heading, std::span<const sample_row> rows, std
         has_value = true;
     }
     return has_value;
+}
+
+/// True if the first row has a word in a column where all others have numbers, paths or addresses.
+bool stands_out(std::span<const sample_row> rows) {
+    for (std::size_t column = 0; column < rows.front().cells.size(); ++column)
+        if (names_data(rows.front(), rows.subspan(1), column))
+            return true;
+    return false;
 }
 
 /// True if its numbers are four or more consecutive years, as in the header of a time series.
@@ -169,6 +178,18 @@ std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_heade
     return titles > 0 && undivided > titles && undivided > count ? 0 : count;
 }
 
+bool fits_first_row(const csv_sample& sample) {
+    const std::vector<sample_row>& rows = sample.rows;
+    const auto is_divided = [](const sample_row& row) { return row.cells.size() > 1; };
+    const auto fits = [&rows](const sample_row& row) {
+        if (row.source.starts_with('"') && !row.fault.empty())
+            return false; // another separator may follow the closing quote
+        return row.width() <= rows.front().cells.size() && row.cells.size() >= rows.front().width();
+    };
+    return rows.size() > 1 && rows.front().fault.empty() && std::ranges::all_of(rows, is_divided) &&
+           fits(rows[1]) && 2 * std::ranges::count_if(rows, fits) > std::ssize(rows);
+}
+
 std::size_t find_first_full_row(const csv_sample& sample) {
     const std::size_t width = find_mode(sample, [](const auto& row) { return row.width(); }).value;
     const auto found = std::ranges::find_if(
@@ -216,6 +237,25 @@ bool has_number(const sample_row& row) {
     return std::ranges::any_of(row.cells, is_numeric) && !lists_years(row);
 }
 
+bool starts_with_address(std::span<const sample_row> rows) {
+    const std::vector<std::string>& cells = rows.front().cells;
+    for (const sample_row& row : rows.subspan(1))
+        for (std::size_t column = 0; column < std::min(cells.size(), row.cells.size()); ++column)
+            if (row.cells[column] != cells[column] &&
+                is_path(trimmed(cells[column]), trimmed(row.cells[column])))
+                return true;
+    return std::ranges::any_of(cells, is_address);
+}
+
+bool has_one_value(const sample_row& row) {
+    return std::ranges::count_if(row.cells, is_filled) == 1;
+}
+
+bool is_comment(const sample_row& row) {
+    const std::string_view first = row.cells.front();
+    return first == "#" || first.starts_with("# ") || first.starts_with("##");
+}
+
 bool looks_like_header(std::span<const std::string> cells) {
     return std::ranges::all_of(cells.first(width_of(cells)), is_name);
 }
@@ -227,77 +267,35 @@ bool is_missing_value(std::string_view cell) {
     return std::ranges::count(markers, trimmed(cell)) > 0;
 }
 
-bool stands_out(std::span<const sample_row> rows) {
-    for (std::size_t column = 0; column < rows.front().cells.size(); ++column)
-        if (names_data(rows.front(), rows.subspan(1), column))
-            return true;
-    return false;
-}
-
-bool looks_like_notes(std::span<const sample_row> rows) {
-    const std::size_t cell_count = rows.front().cells.size();
-    if (rows.back().width() > cell_count || (cell_count > 1 && rows.front().width() == 1))
-        return true;
-    const auto is_note = [cell_count](const sample_row& row) {
-        return row.cells.size() != cell_count || row.cells.front().starts_with('#') ||
-               is_label_and_value(row) ||
-               (has_several_words(row) && (row.width() == 1 || is_prose(row)));
+const sample_row* find_wider_header(std::span<const sample_row> rows) {
+    const std::span table(std::ranges::max_element(rows, {}, &sample_row::width), rows.end());
+    const sample_row& header = table.front();
+    const auto belongs = [&](const sample_row& row) {
+        return row.fault.empty() && row.cells.size() == header.cells.size() &&
+               row.width() > rows.front().width();
     };
-    return 3 * static_cast<std::size_t>(std::ranges::count_if(rows, is_note)) > rows.size();
+    const std::size_t index = rows.size() - table.size();
+    const bool is_set_off = index < 2 || header.follows_empty_row || has_one_value(rows[index - 1]);
+    const bool is_header = is_set_off && std::ranges::all_of(table, belongs) &&
+                           !has_number(header) && stands_out(table) &&
+                           find_second_header(table) == nullptr;
+    return is_header ? &header : nullptr;
 }
 
-const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t width) {
-    const sample_row* found = nullptr;
-    std::map<std::size_t, std::size_t> counts; // of the wider rows from here on, by their cells
-    for (std::size_t remaining = 1; remaining <= rows.size(); ++remaining) {
-        const sample_row& row = rows[rows.size() - remaining];
-        if (row.width() <= width || !row.fault.empty() || (is_prose(row) && row.width() < 4))
-            continue;
-        const std::size_t count = ++counts[row.cells.size()];
-        const bool has_header = row.follows_empty_row || looks_like_header(row.cells);
-        if (count > (has_header ? 1U : 4U) && 3 * count > 2 * remaining)
-            found = &row;
-    }
-    return found;
-}
-
-const sample_row* find_rival_header(std::span<const sample_row> rows) {
-    const sample_row& first = rows.front();
-    const bool has_labels = is_label_and_value(first);
-    for (std::size_t index = 1; index + 1 < rows.size(); ++index) {
-        const sample_row& row = rows[index];
-        const bool is_set_off = row.follows_empty_row && !rows[index + 1].follows_empty_row;
-        if (row.width() < std::max<std::size_t>(first.width(), 2) || row.cells == first.cells ||
-            has_number(row) || is_label_and_value(row))
-            continue;
-        if (has_labels && (is_set_off || (is_label_and_value(rows[index - 1]) &&
-                                          stands_out(rows.subspan(index)))))
-            return &row;
-        const bool ends_prose = index > 1 && is_prose(first) && is_prose(rows[index - 1]) &&
-                                looks_like_header(row.cells);
-        if (ends_prose && stands_out(rows.subspan(index)))
-            return &row;
-        const std::size_t rows_below = rows.size() - index - 1;
-        if (!is_set_off || rows_below < std::clamp<std::size_t>(index, 2, 10))
-            continue; // a few rows can agree by chance
-        // If the rows above have the same kind of data, this is only a row that lacks it.
-        for (std::size_t column = 0; column < row.width(); ++column)
-            if (names_data(row, rows.subspan(index + 1), column) &&
-                !names_data(row, rows.subspan(1, index - 1), column))
-                return &row;
-    }
-    return nullptr;
-}
-
-bool may_have_second_header(std::span<const sample_row> rows) {
-    if (rows.size() < 3 || rows[1].width() < 2 || has_number(rows[1]))
-        return false;
+const sample_row* find_second_header(std::span<const sample_row> rows) {
     // The index of pandas and R has no name, so the first column does not count.
     const auto count_names = [](const sample_row& row) {
         return std::ranges::count_if(std::span(row.cells).subspan(1), is_filled);
     };
-    const bool has_more_names = count_names(rows[1]) > count_names(rows[0]);
-    return (has_more_names && looks_like_header(rows[1].cells)) || stands_out(rows.subspan(1));
+    for (std::size_t index = 1; index + 1 < rows.size(); ++index) {
+        const sample_row& row = rows[index];
+        if ((index > 1 && !row.follows_empty_row) || row.width() < 2 || has_number(row))
+            continue;
+        const bool has_more_names = count_names(row) > count_names(rows.front());
+        if ((has_more_names && looks_like_header(row.cells)) || stands_out(rows.subspan(index)))
+            return &row;
+    }
+    return nullptr;
 }
 
 bool has_bare_quote(const sample_row& row) {

@@ -40,6 +40,10 @@ csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect,
 /// With `starts_with_header` they must agree with the first row.
 std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_header);
 
+/// True if the separator divides every row, and the second row and most others as it does the
+/// first.
+bool fits_first_row(const csv_sample& sample);
+
 /// The index of the first row that is as wide as most rows.
 std::size_t find_first_full_row(const csv_sample& sample);
 
@@ -53,26 +57,25 @@ bool may_be_column_of_lists(const csv_sample& sample, std::size_t index);
 /// True if a cell is a number, a date or a time. A series of years does not count.
 bool has_number(const sample_row& row);
 
+/// True if the first row has a URL, a mail address or a path.
+bool starts_with_address(std::span<const sample_row> rows);
+
+bool has_one_value(const sample_row& row);
+
+/// True for `# text` and `##text`, unlike an id such as `#1001`.
+bool is_comment(const sample_row& row);
+
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
 bool looks_like_header(std::span<const std::string> cells);
 
 /// True for `NA`, `null` and the like, which stand for a value and are no names.
 bool is_missing_value(std::string_view cell);
 
-/// True if the first row has a word in a column where all others have numbers, paths or addresses.
-bool stands_out(std::span<const sample_row> rows);
+/// The header of a table that is wider than all rows above it, and has all rows below it; or null.
+const sample_row* find_wider_header(std::span<const sample_row> rows);
 
-/// True if the first row may not be a header, but the start of notes above a table.
-bool looks_like_notes(std::span<const sample_row> rows);
-
-/// The start of a table that has more than `width` columns and most of the remaining rows, or null.
-const sample_row* find_wider_table(std::span<const sample_row> rows, std::size_t width);
-
-/// A later row that is more likely the header than the first row, or null.
-const sample_row* find_rival_header(std::span<const sample_row> rows);
-
-/// True if the second row looks like a header, too.
-bool may_have_second_header(std::span<const sample_row> rows);
+/// The second row, or one after an empty row, if it looks like a header, too; or null.
+const sample_row* find_second_header(std::span<const sample_row> rows);
 
 /// True if a quote in the row is neither doubled nor around a cell, which no writer of CSV allows.
 bool has_bare_quote(const sample_row& row);

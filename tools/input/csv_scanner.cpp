@@ -45,6 +45,7 @@ const csv_row* csv_scanner::scan(std::string_view text, bool is_last) {
         row_.line = line_;
         row_.fault = {};
         row_.has_needless_quotes = false;
+        row_.has_space_after_quote = false;
         place_ = place::cell_start;
     }
     while (row_.size < text.size()) {
@@ -98,10 +99,16 @@ void csv_scanner::take(char next) {
 }
 
 void csv_scanner::take_text(char next) {
-    row_.cells.back() += next;
     const bool may_pad =
         dialect_.quoting == csv_quoting::detected && dialect_.separator.value_or('\t') != '\t';
-    if (place_ == place::after_quote) {
+    const bool is_closed = place_ == place::after_quote || place_ == place::after_cell;
+    if (is_closed && may_pad && (next == ' ' || next == '\t')) {
+        place_ = place::after_cell;
+        row_.has_space_after_quote = true;
+        return;
+    }
+    row_.cells.back() += next;
+    if (is_closed) {
         row_.fault = R"(text follows a closing quote; write "" for a quote inside a cell, )"
                      R"(or give --quoting off)";
         place_ = place::unquoted;
@@ -117,8 +124,8 @@ void csv_scanner::take_text(char next) {
 /// A padded cell is kept as it is written until its end shows whether it is quoted.
 void csv_scanner::end_cell() {
     std::string& cell = row_.cells.back();
-    has_quoted_cells_ =
-        has_quoted_cells_ || place_ == place::after_quote || place_ == place::padded_closed;
+    has_quoted_cells_ = has_quoted_cells_ || place_ == place::after_quote ||
+                        place_ == place::after_cell || place_ == place::padded_closed;
     if (place_ == place::after_quote) {
         row_.has_needless_quotes =
             row_.has_needless_quotes || cell.find_first_of("\t\r\n\",;") == std::string::npos;

@@ -23,10 +23,11 @@ struct csv_dialect {
 
 struct csv_row {
     std::vector<std::string> cells = {};
-    std::size_t size = 0;             // bytes, including the line end
-    std::uint64_t line = 0;           // where it starts
-    std::string_view fault = {};      // "" if it is well-formed
-    bool has_needless_quotes = false; // around a cell that no spreadsheet would quote
+    std::size_t size = 0;               // bytes, including the line end
+    std::uint64_t line = 0;             // where it starts
+    std::string_view fault = {};        // "" if it is well-formed
+    bool has_needless_quotes = false;   // around a cell that no spreadsheet would quote
+    bool has_space_after_quote = false; // or a tab; it is not part of the cell
 
     /// True for a line of white space, or of nothing but separators.
     bool is_empty() const;
@@ -58,6 +59,7 @@ class csv_scanner {
         unquoted,
         quoted,
         after_quote,
+        after_cell,    // spaces or tabs have followed the closing quote
         padding,       // spaces at the start of a cell
         padded_open,   // a quote has followed them, and the cell has an odd number of quotes
         padded_closed, // an even number

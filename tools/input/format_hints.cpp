@@ -10,6 +10,8 @@ namespace taskwire::tools {
 std::optional<input_fault> check_csv_format(std::string_view text) {
     if (text.starts_with("PK\3\4") || text.starts_with("\xd0\xcf\x11\xe0"))
         return input_fault{"stdin is a workbook or an archive, not CSV", "save the sheet as CSV"};
+    if (text.starts_with("\x1f\x8b"))
+        return input_fault{"stdin is compressed with gzip", "pipe it through zcat"};
     const std::size_t inner = text.find_first_not_of(" \t\r\n", 1);
     if ((text.starts_with('[') || text.starts_with('{')) && inner != std::string_view::npos &&
         (text[inner] == '{' || text[inner] == '"'))

@@ -12,6 +12,7 @@ namespace taskwire::tools {
 /// What follows a chunk of input.
 enum class more_input {
     expected,
+    paused,    // nothing has come for a while: a reader should decide with what it has
     abandoned, // it will not be read: a reader must hold back no complete record
     none,
 };
@@ -46,13 +47,18 @@ struct input_fault {
 /// *Lifetimes*: the views are valid until the reader gets the next chunk. All `framed` views point
 /// into one buffer, in order.
 struct record_batch {
-    std::string_view preamble = {}; // what precedes the first record, such as a CSV header
+    std::string_view preamble = {}; // more of what precedes the first record, such as a CSV header
     std::vector<record> records = {};
     std::vector<std::string> warnings = {};
     std::optional<input_fault> fault = {}; // after these records
+    /// Whole lines after the records that have been read, but not parsed: all of an incomplete CSV
+    /// sample, or the rest after a fault.
+    std::string_view unparsed = {};
+    std::uint64_t unparsed_at = 0; // like record::at
 
     void clear() {
         preamble = {};
+        unparsed = {};
         records.clear();
         warnings.clear();
     }

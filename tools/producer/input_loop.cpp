@@ -6,10 +6,13 @@
 #include <asio/buffer.hpp>
 #include <asio/post.hpp>
 #include <asio/redirect_error.hpp>
+#include <asio/steady_timer.hpp>
 #include <fmt/format.h>
 
+#include <poll.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -18,6 +21,13 @@ namespace taskwire::tools::producer {
 namespace {
 
 constexpr std::size_t chunk_size = std::size_t{64} * 1024;
+constexpr std::chrono::milliseconds input_pause{1000}; // ends the sample of a CSV file
+
+/// Blocks until stdin has input, or has paused.
+bool does_stdin_pause() {
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
+}
 
 } // namespace
 
@@ -77,10 +87,14 @@ asio::awaitable<void> input_loop::feed_stdin() {
     const bool is_structured = options_.reading.is_structured();
     input_reader reader(options_.reading);
     std::vector<char> chunk(chunk_size);
+    bool reports_pause = false;
     while (state_ == state::reading) {
-        const std::size_t size = co_await read_stdin(chunk);
-        const more_input more = is_stopped() ? more_input::abandoned : more_after(size);
-        const record_batch& batch = reader.read({chunk.data(), size}, more);
+        const std::optional<std::size_t> size = co_await read_stdin(chunk, reports_pause);
+        const more_input more = is_stopped() ? more_input::abandoned
+                                : size       ? more_after(*size)
+                                             : more_input::paused;
+        const record_batch& batch = reader.read({chunk.data(), size.value_or(0)}, more);
+        reports_pause = more == more_input::expected && !batch.unparsed.empty();
         is_stdin_read_ = more == more_input::none && !batch.fault;
         for (const std::string& each : batch.warnings)
             is_structured ? log_.important_warning(each) : log_.warning(each);
@@ -93,7 +107,7 @@ asio::awaitable<void> input_loop::feed_stdin() {
             error_ = advice{batch.fault->problem, batch.fault->remedy,
                             is_structured ? exit_code::data_error : exit_code::usage};
             stop();
-        } else if (size == 0 && !is_stopped()) {
+        } else if (more == more_input::none && !is_stopped()) {
             state_ = state::finished;
         }
     }
@@ -114,18 +128,31 @@ asio::awaitable<void> input_loop::feed_records(std::span<const record> records) 
     }
 }
 
-/// Returns 0 at the end of the input, and when the loop is stopped.
-asio::awaitable<std::size_t> input_loop::read_stdin(std::span<char> chunk) {
+/// Returns 0 at the end of the input, and when the loop is stopped; nothing after a pause.
+asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<char> chunk,
+                                                                   bool reports_pause) {
     std::error_code fault;
     std::size_t size = 0;
     if (stdin_) {
+        asio::steady_timer pause(executor_);
+        if (reports_pause) {
+            pause.expires_after(input_pause);
+            pause.async_wait([this](std::error_code cancelled) {
+                if (!cancelled && stdin_)
+                    stdin_->cancel();
+            });
+        }
         size = co_await stdin_->async_read_some(asio::buffer(chunk.data(), chunk.size()),
                                                 asio::redirect_error(asio::use_awaitable, fault));
+        if (fault == asio::error::operation_aborted && !is_stopped())
+            co_return std::nullopt;
         if (fault == asio::error::eof)
             fault = {};
     } else {
         // A regular file is always ready: let signals and confirms have their turn.
         co_await asio::post(executor_, asio::use_awaitable);
+        if (reports_pause && does_stdin_pause())
+            co_return std::nullopt;
         size = read_some(STDIN_FILENO, chunk, fault).size();
     }
     if (fault && !is_stopped()) {

@@ -82,7 +82,8 @@ class input_loop {
     asio::awaitable<void> feed_listed_tasks();
     asio::awaitable<void> feed_stdin();
     asio::awaitable<void> feed_records(std::span<const record> records);
-    asio::awaitable<std::size_t> read_stdin(std::span<char> chunk);
+    asio::awaitable<std::optional<std::size_t>> read_stdin(std::span<char> chunk,
+                                                           bool reports_pause);
     input_task load_listed_task(std::uint64_t number, std::string& body) const;
     input_task parse_record(const record& source);
     bad_record make_refusal(const tracked_task& task, std::error_code why) const;

@@ -97,10 +97,10 @@ std::error_code kept_input::read(std::uint64_t at, std::string_view tasks) {
 }
 
 std::error_code kept_input::read_preamble(std::string_view bytes) {
-    if (const std::error_code fault = read(0, bytes))
+    if (const std::error_code fault = read(preamble_size_, bytes))
         return fault;
-    preamble_size_ = bytes.size();
-    parts_.settle(0, preamble_size_, true);
+    parts_.settle(preamble_size_, preamble_size_ + bytes.size(), true);
+    preamble_size_ += bytes.size();
     return {};
 }
 

@@ -30,7 +30,7 @@ class kept_input {
     /// Throws std::system_error.
     explicit kept_input(const std::string& path);
 
-    /// Adds what precedes the first task. FILE keeps it unless there is nothing else to keep.
+    /// Adds to what precedes the first task. FILE keeps it unless there is nothing else to keep.
     std::error_code read_preamble(std::string_view bytes);
     /// Adds tasks that begin at `at` in the input.
     std::error_code read(std::uint64_t at, std::string_view tasks);

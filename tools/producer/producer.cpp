@@ -216,6 +216,9 @@ asio::awaitable<void> producer::publish_input() {
     const std::optional<advice> obstacle = co_await input_.run(sink);
     if (obstacle)
         report_.fail(*obstacle);
+    if (rejects_.has_unparsed())
+        says_.info("the remaining lines are saved in " + options_.rejects +
+                   ", but only as far as they had been read");
 }
 
 /// Who reads our output may take his time, until we are told to end.

@@ -90,9 +90,33 @@ void rejects_file::open(const producer_options& options, const asio::any_io_exec
 }
 
 void rejects_file::hold(const record_batch& batch) {
+    if (batch.unparsed.empty() || !batch.preamble.empty() || !batch.records.empty()) {
+        if (kept_)
+            kept_->take_back(kept_->added() - unparsed_.size());
+        unparsed_.clear();
+    }
+    hold_records(batch);
+    if (keeps_unsent() && batch.unparsed.size() > unparsed_.size())
+        hold_unparsed(batch);
+}
+
+void rejects_file::hold_unparsed(const record_batch& batch) {
+    std::string lines(batch.unparsed.substr(unparsed_.size()));
+    if (!lines.ends_with('\n') && !lines.ends_with('\r'))
+        lines += '\n'; // the old content of FILE may follow
+    std::error_code fault = full_;
+    if (kept_ && !fault)
+        fault = kept_->read(batch.unparsed_at + unparsed_.size(), lines);
+    if (!fault)
+        unparsed_ += lines;
+    else if (batch.fault) // otherwise the lines come again
+        tell_.on_failure(fault, {});
+}
+
+void rejects_file::hold_records(const record_batch& batch) {
     if (to_)
         preamble_ += batch.preamble;
-    if (kept_ && !batch.preamble.empty()) {
+    if (kept_ && !full_ && !batch.preamble.empty()) {
         full_ = kept_->read_preamble(batch.preamble);
         used_ = kept_->added();
     }
@@ -169,6 +193,8 @@ void rejects_file::detach() {
 }
 
 void rejects_file::finish(bool needs_old) {
+    if (has_unparsed())
+        write_to_stream(unparsed_);
     if (to_)
         to_->finish(last_patience);
     if (!kept_)

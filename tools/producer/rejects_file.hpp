@@ -37,8 +37,10 @@ class rejects_file {
     /// A pipe does not give again what was read from it: what is not sent belongs here, too.
     bool keeps_unsent() const { return is_open() && is_from_pipe_; }
 
-    /// A preamble, such as a CSV header, is kept if any task is.
+    /// A preamble, such as a CSV header, is kept if any task is. Unparsed lines from a pipe are
+    /// kept until a later batch has parsed them.
     void hold(const record_batch& batch);
+    bool has_unparsed() const { return !unparsed_.empty(); }
     void remember(const record& from, tracked_task& task);
     void settle(const tracked_task& task, bool is_confirmed);
     /// A piece of a record that is too large for memory. All earlier tasks must be settled.
@@ -56,6 +58,8 @@ class rejects_file {
     void finish(bool needs_old);
 
   private:
+    void hold_records(const record_batch& batch);
+    void hold_unparsed(const record_batch& batch);
     void append(std::string_view task);
     void write_to_stream(std::string_view bytes);
     void lose_task(std::error_code why);
@@ -65,6 +69,7 @@ class rejects_file {
     handlers tell_;
     bool is_from_pipe_ = false;
     std::string preamble_; // for a stream, until the first task follows it
+    std::string unparsed_; // the end of kept_; a stream gets it in finish()
     unique_fd file_;
     std::optional<output> to_;
     std::optional<kept_input> kept_;
