@@ -221,6 +221,7 @@ TEST_CASE("the header decides the separator") {
 TEST_CASE("advice has a line number only if the table starts there") {
     const std::string settings = "[Run],,\nVersion,4,\nBy,lab,\nKit,A,\nLanes,2,\n,,\n[Data],,\n";
     CHECK(read_csv(settings + "id,organ,lab\nS1,lung,x\nS2,skin,y\n").mentions("--header-line 8;"));
+    CHECK(read_csv("#1,\nOwner:,Bo\n,\n2024,2025\n1,2\n").mentions("with the line number"));
     std::string comments;
     for (int count = 0; count < 30; ++count)
         comments += "# a note\n";

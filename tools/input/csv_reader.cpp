@@ -43,7 +43,7 @@ void csv_reader::read(std::string_view chunk, more_input more, record_batch& out
     if (!scanner_)
         try_to_start(chunk, more, out);
     if (scanner_)
-        read_rows(is_last, out);
+        read_rows(*scanner_, is_last, out);
     if (!scanner_ || out.fault)
         report_unparsed(is_last, out);
     else if (is_last && number_ == 0 && is_header_detected())
@@ -56,11 +56,11 @@ void csv_reader::report_unparsed(bool is_last, record_batch& out) {
     out.unparsed_at = dropped_ + taken_;
 }
 
-void csv_reader::read_rows(bool is_last, record_batch& out) {
+void csv_reader::read_rows(csv_scanner& scanner, bool is_last, record_batch& out) {
     while (const csv_row* const row =
-               scanner_->scan(std::string_view(buffer_).substr(taken_), is_last)) {
+               scanner.scan(std::string_view(buffer_).substr(taken_), is_last)) {
         // The last row may lack its line end.
-        const bool spans_lines = scanner_->next_line() > row->line + (is_last ? 0 : 1);
+        const bool spans_lines = scanner.next_line() > row->line + (is_last ? 0 : 1);
         if (!is_in_large_row_ && row->size <= size_max_) {
             add_row(*row, spans_lines, out);
             if (out.fault)
@@ -71,13 +71,13 @@ void csv_reader::read_rows(bool is_last, record_batch& out) {
         if (row->fault == unclosed_quote)
             out.fault = {fmt::format("line {}: {}", row->line, unclosed_quote),
                          "correct it, or give --quoting off"};
-        else if (scanner_->next_line() > row->line + 1)
+        else if (scanner.next_line() > row->line + 1)
             out.warnings.push_back(
                 fmt::format("the row in line {} has {} line breaks; check for a stray quote",
-                            row->line, scanner_->next_line() - row->line));
+                            row->line, scanner.next_line() - row->line));
     }
     if (is_in_large_row_ || buffer_.size() - taken_ > size_max_)
-        add_piece(scanner_->discard(), scanner_->row_line(), false, out);
+        add_piece(scanner.discard(), scanner.row_line(), false, out);
 }
 
 void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out) {

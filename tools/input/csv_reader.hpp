@@ -30,7 +30,7 @@ class csv_reader {
     void try_to_start(std::string_view chunk, more_input more, record_batch& out);
     bool skip_known_lines(bool is_last);
     void start(csv_layout layout, record_batch& out);
-    void read_rows(bool is_last, record_batch& out);
+    void read_rows(csv_scanner& scanner, bool is_last, record_batch& out);
     void report_unparsed(bool is_last, record_batch& out);
     void add_row(const csv_row& row, bool spans_lines, record_batch& out);
     void add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out);

@@ -272,7 +272,7 @@ const sample_row* find_wider_header(std::span<const sample_row> rows) {
     const sample_row& header = table.front();
     const auto belongs = [&](const sample_row& row) {
         return row.fault.empty() && row.cells.size() == header.cells.size() &&
-               row.width() > rows.front().width();
+               row.width() > rows.front().width() && (&row == &header || !row.follows_empty_row);
     };
     const std::size_t index = rows.size() - table.size();
     const bool is_set_off = index < 2 || header.follows_empty_row || has_one_value(rows[index - 1]);
