@@ -269,6 +269,13 @@ void scheduling_rules::see(const action::run& what) {
     members.push_back(what.task);
     const bool is_unplanned =
         std::ranges::any_of(members, [this](number each) { return hand_.at(each).is_unplanned; });
+    // A task that came unasked waits for no turn in a drain, if it has to run alone, or if it can
+    // use the slot that a delayed task of its queue has reserved.
+    const bool skips_turn =
+        is_draining_ || expects_suspects_ || holds([&first](const held_task& each) {
+            return each.from.queue == first.from.queue && !each.from.consumer && each.is_delayed &&
+                   each.is_waiting();
+        });
     for (const number each : members) {
         held_task& started = hand_.at(each);
         started_count_ += started.started_at == never ? 1 : 0;
@@ -276,9 +283,7 @@ void scheduling_rules::see(const action::run& what) {
         started.is_suspect = expects_suspects_;
         started.slot = what.slot;
         started.started_at = time_.now();
-        // A task that came unasked waits for no turn in a drain, or if it has to run alone.
-        started.is_unplanned =
-            is_unplanned || ((is_draining_ || started.is_suspect) && came_unasked(started));
+        started.is_unplanned = is_unplanned || (skips_turn && came_unasked(started));
         if (started.is_unplanned)
             unplanned_start_at_ = time_.now();
     }
