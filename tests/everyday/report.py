@@ -1,0 +1,82 @@
+"""Prints results: dictionaries from each trial to the judge's findings."""
+import re
+import shlex
+
+import budgets
+
+
+def title(trial):
+    return f"{trial.job.name} at {trial.site.name}"
+
+
+def checks_of(findings):
+    return {check for check, _ in findings}
+
+
+def print_findings(trial, findings, prefix=""):
+    for check in sorted(checks_of(findings)):
+        texts = [text for each, text in findings if each == check]
+        more = f" (and {len(texts) - 2} more)" if len(texts) > 2 else ""
+        print(f"{prefix}{title(trial)}: {check}: {' | '.join(texts[:2])}{more}")
+
+
+def print_processes(trial):
+    print(f"--- {title(trial)}")
+    for process in trial.processes:
+        costs = ", ".join(f"{measure} {used}/{budget}" for measure, used, budget in budgets.costs(process))
+        print(f"$ taskwire {shlex.join(process.arguments)}")
+        print(f"  status {process.status}, {process.task_count} tasks, {process.duration_s:.1f} s; {costs}")
+        for line in re.sub(r"\x1b\[[\d;]*m", "", process.stderr()).splitlines()[-20:]:
+            print(f"    {line}")
+
+
+def print_table(results, jobs, sites):
+    """A cell has the number of failed checks, or `-` if the program is too old for the job."""
+    cells = {}
+    for trial, findings in results.items():
+        print_findings(trial, findings)
+        verdict = f"{len(checks_of(findings))} failed" if findings else "refused" if trial.refused else "ok"
+        cells[trial.job.name, trial.site.name] = verdict
+    rows = [["", *(site.name for site in sites)]]
+    rows += [[job.name, *(cells.get((job.name, site.name), "-") for site in sites)] for job in jobs]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    for row in rows:
+        print("  ".join(map(str.ljust, row, widths)).rstrip())
+
+
+def print_surprises(results, known_failures):
+    """Returns whether exactly the known failures occurred."""
+    is_as_known = True
+    for trial, findings in results.items():
+        new = [each for each in findings if not any(known.covers(trial, *each) for known in known_failures)]
+        if new:
+            print_processes(trial)
+            print_findings(trial, new, "FAILED: ")
+            is_as_known = False
+    for known in known_failures:
+        trials = [each for each in results if known.applies_to(each) and each.is_complete]
+        if trials and not any(known.covers(trial, *each) for trial in results for each in results[trial]):
+            if known.frequency == "always":
+                print(f"FAILED: known-failures:{known.line}: {known.checks} passes now; remove the line")
+                is_as_known = False
+            else:
+                print(f"known-failures:{known.line}: {known.checks} passed this time")
+    return is_as_known
+
+
+def print_differences(earlier_results, results):
+    """Returns whether no job has become worse."""
+    earlier_trials = {title(each): each for each in earlier_results}
+    worse_count = better_count = 0
+    for trial, findings in results.items():
+        if earlier := earlier_trials.get(title(trial)):
+            worse = [each for each in findings if each[0] not in checks_of(earlier_results[earlier])]
+            better = [each for each in earlier_results[earlier] if each[0] not in checks_of(findings)]
+            if trial.refused and not earlier.refused:
+                worse.append(("refused", trial.refused[0].warnings()[-1]))
+            print_findings(trial, worse, "only now: ")
+            print_findings(trial, better, "only earlier: ")
+            worse_count += len(checks_of(worse))
+            better_count += len(checks_of(better))
+    print(f"{worse_count} checks fail only now, and {better_count} only in the earlier release")
+    return worse_count == 0
