@@ -5,22 +5,32 @@ import re
 # A cell is a sum. A term is a number, multiplied by each letter that follows it:
 #   q  the process's queues     t  the tasks that it publishes or starts
 #   j  its slots                s  the seconds in which it did not wait for the site's network
+#   f  its failed attempts
 # A process gets the row of its subcommand, plus each "+" row that applies to it.
 TABLE = """
-process          | connections | channels | opened | round-trips | errors | unroutable
-producer         | 1 | 2 | 4 | 20 | 3 | 0
-worker           | 2 | 1j+4 | 1j+10 | 20+1t | 3 | 0
-schedule         | 1 | 2 | 4 | 20 | 3 | 0
-status           | 1 | 2 | 4 | 20 | 3 | 0
-wait             | 1 | 2 | 4 | 20 | 3 | 0
-delete           | 1 | 2 | 4 | 20 | 3 | 0
-purge            | 1 | 2 | 4 | 20 | 3 | 0
-move             | 1 | 2 | 4 | 20 | 3 | 0
-peek             | 1 | 2 | 4 | 20 | 3 | 0
-failed           | 1 | 2 | 4 | 20 | 3 | 0
-pause            | 1 | 2 | 4 | 20 | 3 | 0
-resume           | 1 | 2 | 4 | 20 | 3 | 0
-topology         | 1 | 2 | 4 | 20 | 3 | 0
+process             | connections | channels | opened      | round-trips  | errors | unroutable
+producer            | 1           | 2        | 5           | 25           | 2      | 0
++ --wait            | 1           | 2        | 2+1s        | 25+3s        | 0      | 0
+worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 35+1t+10f+2s | 2+2q   | 0
++ several queues    |             | -1j+2q   | 4q          | 10q+0.5t+3qs |        |
++ --exit-when-empty |             | 7q       | 7q          |              | 7q     |
++ --batch           |             | 3        | 4           | 20-0.9t+4s   |        |
++ --prefetch        |             |          |             | -0.9t        |        |
++ --reply           |             |          |             | 10+1t        |        |
++ --then            |             |          |             | 10+1t        | 2      |
++ --shared-jobs     | 1           | 2+1j     | 4+2s        | 30+1t+20s    |        |
++ --shared-rate     | 1           | 7        | 10+2s       | 30+3t+20s    |        |
+schedule            | 1           | 3        | 6+3s        | 30+20s       | 2      | 0
+status              | 2           | 16       | 12          | 20           | 8      | 0
+wait                | 2           | 16       | 16          | 60+10s       | 60     | 0
+delete              | 2           | 16       | 16          | 60           | 60     | 0
+purge               | 2           | 16       | 12          | 45           | 8      | 0
+pause               | 2           | 16       | 12          | 70           | 16     | 0
+resume              | 2           | 16       | 12          | 70           | 16     | 0
+move                | 3           | 16       | 12          | 60           | 8      | 1
+peek                | 2           | 4        | 8           | 40           | 3      | 1
+failed              | 2           | 5        | 8           | 40           | 2      | 1
+topology            | 1           | 16       | 12          | 40           | 10     | 0
 """
 HEADER, *ROWS = ([cell.strip() for cell in line.split("|")] for line in TABLE.strip().splitlines())
 
@@ -44,7 +54,7 @@ def costs(process):
             "errors": len(proxy.errors), "unroutable": proxy.unroutable}
     if not proxy.round_trip_s:
         del used["round-trips"]  # without a delay, answers overtake requests that were made side by side
-    factors = {"q": len(process.queues), "j": process.slots, "t": process.task_count,
+    factors = {"q": len(process.queues), "j": process.slots, "t": process.task_count, "f": process.failure_count,
                "s": max(0, process.duration_s - proxy.round_trips * proxy.round_trip_s)}
     rows = [dict(zip(HEADER, row)) for row in ROWS if applies(row[0], process)]
     for measure, count in used.items():

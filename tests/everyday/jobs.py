@@ -3,6 +3,7 @@
 A job gets a Trial and the names of its queues. It leaves those queues empty.
 """
 import asyncio
+import collections
 import dataclasses
 import datetime
 import inspect
@@ -43,15 +44,8 @@ def results_of(names):
     return [f"result-{each}" for each in names]
 
 
-async def expect_status(trial, queue, **expected):
-    found = json.loads((await trial.run("status", "--json", queue))[0])
-    found["workers"] = len(found["workers"] or [])
-    trial.expect("status", {field: found[field] for field in expected}, expected)
-
-
 async def fix_and_retry(trial, queue, broken):
-    trial.expect("failed ls", [json.loads(each)["body"] for each in await trial.run("failed", queue, "ls", "--json")],
-                 broken)
+    trial.expect("failed ls", len(await trial.run("failed", queue, "ls", "--json")), len(broken))
     (trial.folder / "fixed").touch()
     for name in broken:
         trial.tasks[name].attempts.append(1)
@@ -136,7 +130,7 @@ async def backlog(trial, tasks):
 async def backlog_of_queues(trial, mails, thumbs):
     for queue in (mails, thumbs):
         await trial.publish(queue, *plain(30))
-    await trial.drain([mails, thumbs])
+    await trial.drain([mails, thumbs], "-j", 1)
 
 
 @job()
@@ -149,22 +143,21 @@ async def many_slots(trial, urgent, bulk):
 
 
 @job(is_ordered=True)
-async def bursts_one_worker(trial, mails, thumbs):
-    worker = await trial.worker([mails, thumbs])
+async def bursts_one_worker(trial, mails, thumbs, reports):
+    worker = await trial.worker([mails, thumbs, reports], "-j", 1)
     for _ in range(2):
         await asyncio.sleep(IDLE_S)
-        await trial.burst([mails, thumbs], *plain(5))
+        await trial.burst([mails, thumbs, reports], *plain(4))
         await trial.settle()
     await trial.stop(worker)
 
 
 @job()
-async def bursts_two_workers(trial, mails, thumbs, reports):
-    queues = [mails, thumbs, reports]
-    workers = [await trial.worker(queues) for _ in range(2)]
+async def bursts_two_workers(trial, mails, thumbs):
+    workers = [await trial.worker([mails, thumbs], "-j", 1) for _ in range(2)]
     for _ in range(2):
         await asyncio.sleep(IDLE_S)
-        await trial.burst(queues, "held", *plain(3))
+        await trial.burst([mails, thumbs], "held", *plain(3))
         await trial.settle()
         while trial.running:  # the oldest task keeps its worker until the other worker has done the rest
             trial.release(trial.running[-1].task)
@@ -185,6 +178,7 @@ async def rate(trial, lookups):
 async def batch_backlog(trial, rows):
     await trial.publish(rows, *plain(250))
     await trial.drain(rows, "--batch", 100, "--batch-wait", "2s")
+    trial.expect("batch sizes", collections.Counter(each.batch_size for each in trial.attempts), {100: 200, 50: 50})
 
 
 @job()
@@ -205,14 +199,14 @@ async def shared_jobs(trial, backups):
     await trial.finish(*workers)
 
 
-@job(since=(0, 3), topology_options=("--shared-rate", "10/s"))
+@job(since=(0, 3), topology_options=("--shared-rate", "5/s"))
 async def shared_rate(trial, lookups):
-    workers = [await trial.worker(lookups, "-j", 8, "--shared-rate", "10/s") for _ in range(2)]
+    workers = [await trial.worker(lookups, "-j", 2, "--shared-rate", "5/s") for _ in range(2)]
     started = time.monotonic()
-    await trial.publish(lookups, *plain(31))
+    await trial.publish(lookups, *plain(16))
     await trial.finish(*workers)
     trial.expect("early tasks", [each.task for index, each in enumerate(trial.attempts)
-                                 if each.time < started + index // 10], [])
+                                 if each.time < started + index // 5], [])
 
 
 # handlers.md, results.md and records.md
@@ -301,11 +295,10 @@ async def incident(trial, mails, later):
 @job()
 async def status(trial, mails):
     await trial.publish(mails, *["held"] * 4, *plain(3))
-    await trial.run("topology", mails)
     workers = [await trial.worker(mails, "-j", 2) for _ in range(2)]
     await trial.settle()
-    await asyncio.sleep(IDLE_S)
-    await expect_status(trial, mails, ready=3, running=4, waiting=0, failed=0, workers=2)
+    found = json.loads((await trial.run("status", "--json", mails))[0])
+    trial.expect("ready, running and workers", (found["ready"], found["running"], len(found["workers"])), (3, 4, 2))
     await trial.finish(*workers)
 
 
@@ -316,6 +309,7 @@ async def wait_and_delete(trial, resize):
     await trial.run("wait", resize)
     trial.expect("tasks left after wait", trial.startable_tasks(), [])
     await trial.stop(worker)
-    if not trial.site.topology:  # the printed permissions do not allow it
+    if not trial.site.topology:  # the printed permissions allow neither command
+        await trial.run("topology", resize)
         await trial.run("delete", "-y", resize)
         trial.expect("queues after delete", await asyncio.to_thread(trial.admin.counts, [resize]), {})

@@ -58,4 +58,4 @@ def check_process(trial, process):
         yield from ((check, text) for text in texts if not any(re.search(each, text) for each in announced))
     for measure, used, budget in budgets.costs(process):
         if used > budget:
-            yield measure, f"{used}, with a budget of {budget}"
+            yield measure, f"{used - budget} over the budget of {budget}"

@@ -19,10 +19,11 @@ class Process:
         self.arguments = [str(each) for each in arguments]
         self.subcommand = arguments[0]
         self.queues = [each for each in trial.queues if each in arguments and each != self.option("--then")]
-        self.slots = int(self.option("-j") or 1)
+        self.slots = int(self.option("-j") or len(self.queues))
         self.number = len(trial.processes)
         self.proxy = Proxy(trial.admin.broker.port, trial.site.round_trip_s)
         self.task_count = 0  # published or started
+        self.failure_count = 0
         self.is_ready = self.is_stopping = False  # as it reports to systemd
         self.status = self.popen = self.watcher = self.duration_s = None
 
@@ -67,10 +68,10 @@ class Process:
 
     async def watch(self, notifications, started):
         loop = asyncio.get_running_loop()
-        with notifications:
-            loop.add_reader(notifications, lambda: self.on_notification(notifications.recv(4096)))
-            self.status = await self.popen.wait()
-            loop.remove_reader(notifications)
+        loop.add_reader(notifications, lambda: self.on_notification(notifications.recv(4096)))
+        self.status = await self.popen.wait()
+        loop.remove_reader(notifications)
+        notifications.close()
         self.duration_s = time.monotonic() - started
         self.trial.on_exit(self)
         await self.proxy.close()

@@ -87,7 +87,8 @@ def run_jobs(program, folder, options):
 
 
 def main():
-    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the brokers are stopped
+    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))  # so that the brokers are stopped
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell ignores it for background commands
     options = parse_options()
     known = known_failures.read(HERE / "known-failures", JOB_NAMES, SITE_NAMES)
     program, earlier = find_or_build(options.program), options.against and find_or_build(options.against)

@@ -12,7 +12,7 @@ attempt() { # attempt NAME
     *broken*) [ -e fixed ] || status=65 ;;
     esac
     echo "result-$1"
-    echo "end $WORKER_NUMBER $1" >events
+    echo "end $WORKER_NUMBER $1 $status" >events
     return $status
 }
 

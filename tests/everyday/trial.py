@@ -8,6 +8,7 @@ import pathlib
 import re
 import signal
 import time
+import traceback
 
 from admin import ALL_PERMISSIONS
 from process import Process
@@ -159,9 +160,12 @@ class Trial:
             asyncio.get_running_loop().add_reader(self.events, self.read_events)
             self.cleanup.callback(asyncio.get_running_loop().remove_reader, self.events)
             try:
-                with contextlib.suppress(Aborted):
-                    await self.job.steps(self, *self.queues)
-                    self.is_complete = True
+                await self.job.steps(self, *self.queues)
+                self.is_complete = True
+            except Aborted:
+                pass
+            except (LookupError, TypeError, ValueError):  # unexpected output must not end the other jobs
+                self.findings.append(("output", traceback.format_exc()))
             finally:
                 await self.end_processes()
         if self.is_complete:
@@ -232,7 +236,8 @@ class Trial:
         if task in self.tasks:
             self.tasks[task].start_count += 1
 
-    def on_end(self, worker, task):
+    def on_end(self, worker, task, status):
+        worker.failure_count += status != "0"
         self.running = [each for each in self.running if (each.worker, each.task) != (worker, task)]
 
     def on_exit(self, process):
