@@ -21,7 +21,7 @@ else()
     set(folders support proto simulation captures codegen lib tools broker interop blocking released
         manual)
     if(TASKWIRE_EXTRA_TESTS)
-        list(APPEND folders oracles bench chaos package platforms tidy mutations)
+        list(APPEND folders oracles bench chaos everyday package platforms tidy mutations)
     endif()
 endif()
 foreach(folder IN LISTS folders)

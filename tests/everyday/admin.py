@@ -16,8 +16,8 @@ class Admin:
         self.version = broker.version()[:2]
         policy = {"vhost": self.vhost, "name": "all", "pattern": ".*", "apply-to": "queues", "priority": 0,
                   "definition": site.policy}
-        self.define(vhosts=[{"name": self.vhost}], policies=[policy] if site.policy else [],
-                    permissions=[{"vhost": self.vhost, "user": "guest", "configure": ".*", "write": ".*", "read": ".*"}])
+        guest = {"vhost": self.vhost, "user": "guest", "configure": ".*", "write": ".*", "read": ".*"}
+        self.define(vhosts=[{"name": self.vhost}], policies=[policy] if site.policy else [], permissions=[guest])
 
     def url(self, user, port=None):
         return f"amqp://{user}:guest@127.0.0.1:{port or self.broker.port}/{self.vhost}"
@@ -32,7 +32,7 @@ class Admin:
             ok = Users:set_user_limits(User, rabbit_json:decode({binary(json.dumps(limits or {}))}), User).""")
 
     def counts(self, work_queues):
-        """Returns the ready tasks and the consumers of these queues and of their failed, retry and lease queues."""
+        """Returns the ready tasks and the consumers of these queues and of those that hold their tasks."""
         pattern = rf"^({'|'.join(work_queues)})($|\.(failed|retry|lease|reply))"
         found = self.broker.call(f"""[{{binary_to_list(Name), Ready, Consumers}} ||
             Queue <- rabbit_amqqueue:list({binary(self.vhost)}), {{_, _, _, Name}} <- [amqqueue:get_name(Queue)],

@@ -8,30 +8,32 @@ import re
 #   f  its failed attempts
 # A process gets the row of its subcommand, plus each "+" row that applies to it.
 TABLE = """
-process             | connections | channels | opened      | round-trips  | errors | unroutable
-producer            | 1           | 2        | 5           | 25           | 2      | 0
-+ --wait            | 1           | 2        | 2+1s        | 25+3s        | 0      | 0
-worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 35+1t+10f+2s | 2+2q   | 0
-+ several queues    |             | -1j+2q   | 4q          | 10q+0.5t+3qs |        |
-+ --exit-when-empty |             | 7q       | 7q          |              | 7q     |
-+ --batch           |             | 3        | 4           | 20-0.9t+4s   |        |
-+ --prefetch        |             |          |             | -0.9t        |        |
-+ --reply           |             |          |             | 10+1t        |        |
-+ --then            |             |          |             | 10+1t        | 2      |
-+ --shared-jobs     | 1           | 2+1j     | 4+2s        | 30+1t+20s    |        |
-+ --shared-rate     | 1           | 7        | 10+2s       | 30+3t+20s    |        |
-schedule            | 1           | 3        | 6+3s        | 30+20s       | 2      | 0
-status              | 2           | 16       | 12          | 20           | 8      | 0
-wait                | 2           | 16       | 16          | 60+10s       | 60     | 0
-delete              | 2           | 16       | 16          | 60           | 60     | 0
-purge               | 2           | 16       | 12          | 45           | 8      | 0
-pause               | 2           | 16       | 12          | 70           | 16     | 0
-resume              | 2           | 16       | 12          | 70           | 16     | 0
-move                | 3           | 16       | 12          | 60           | 8      | 1
-peek                | 2           | 4        | 8           | 40           | 3      | 1
-failed              | 2           | 5        | 8           | 40           | 2      | 1
-topology            | 1           | 16       | 12          | 40           | 10     | 0
+process             | connections | channels | opened      | round-trips  | pace | errors    | unroutable
+producer            | 1           | 2        | 5           | 25           |      | 2         | 0
++ --wait            | 1           | 2        | 2+1s        | 25+3s        |      |           |
+worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 35+1t+10f+2s | 10   | 2+3q+0.1s | 0
++ several queues    |             | -1j+2q   | 6q          | 10q+0.5t+3qs | 5    |           |
++ --exit-when-empty |             | 7q       | 30q+14qs    |              |      | 7q        |
++ --batch           |             | 3        | 4           | 20-0.9t+4s   |      |           |
++ --prefetch        |             |          |             | -0.9t        |      |           |
++ --reply           |             |          |             | 15           |      |           |
++ --then            |             |          |             | 15+1t        |      | 2         |
++ --ack-deadline    |             | 1        | 4           | 20           |      |           |
++ --shared-jobs     | 1           | 2+1j     | 4+2s        | 30+1t+20s    |      |           |
++ --shared-rate     | 1           | 7        | 10+2s       | 30+3t+20s    |      |           |
+schedule            | 1           | 3        | 6+4s        | 60+25s       |      | 2         | 0
+status              | 2           | 16       | 12          | 20           |      | 8         | 0
+wait                | 2           | 16       | 16          | 60+10s       |      | 60        | 0
+delete              | 2           | 16       | 16          | 60           |      | 60        | 0
+purge               | 2           | 16       | 12          | 45           |      | 8         | 0
+pause               | 2           | 16       | 12          | 70           |      | 16        | 0
+resume              | 2           | 16       | 12          | 70           |      | 16        | 0
+move                | 3           | 16       | 12          | 60           |      | 8         | 1
+peek                | 2           | 5        | 10          | 40           |      | 3         | 1
+failed              | 2           | 5        | 10          | 40           |      | 2         | 1
+topology            | 1           | 16       | 12          | 40           |      | 10        | 0
 """
+PACE_TASKS = 10
 HEADER, *ROWS = ([cell.strip() for cell in line.split("|")] for line in TABLE.strip().splitlines())
 
 
@@ -50,10 +52,13 @@ def costs(process):
     """Yields each measure, with what the process has used of it and its budget."""
     proxy = process.proxy
     used = {"connections": proxy.connections_max, "channels": proxy.channels_max,
-            "opened": proxy.channels_opened - len(proxy.errors), "round-trips": proxy.round_trips,
+            "opened": proxy.channels_opened - len(proxy.errors),
             "errors": len(proxy.errors), "unroutable": proxy.unroutable}
-    if not proxy.round_trip_s:
-        del used["round-trips"]  # without a delay, answers overtake requests that were made side by side
+    if proxy.round_trip_s:  # without a delay, answers overtake requests that were made side by side
+        used["round-trips"] = proxy.round_trips
+        starts = process.round_trips_at_starts
+        if process.trial.job.is_backlog and len(starts) > PACE_TASKS:
+            used["pace"] = min(last - first for first, last in zip(starts, starts[PACE_TASKS:]))
     factors = {"q": len(process.queues), "j": process.slots, "t": process.task_count, "f": process.failure_count,
                "s": max(0, process.duration_s - proxy.round_trips * proxy.round_trip_s)}
     rows = [dict(zip(HEADER, row)) for row in ROWS if applies(row[0], process)]

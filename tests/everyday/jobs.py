@@ -3,7 +3,6 @@
 A job gets a Trial and the names of its queues. It leaves those queues empty.
 """
 import asyncio
-import collections
 import dataclasses
 import datetime
 import inspect
@@ -23,6 +22,7 @@ IDLE_S = 3  # long enough for a worker to treat its queues as idle
 class Job:
     steps: typing.Callable
     is_ordered: bool = False  # the tasks of each queue start in the order of their publishing
+    is_backlog: bool = False  # one slot takes one ready task after another, so its pace has a budget
     since: tuple = ()  # the first version that has its options
     topology_options: tuple = ()
     messages: tuple = ()  # patterns of the warnings that the manual announces for it
@@ -120,17 +120,17 @@ async def long_task(trial, videos):
 
 # scheduling.md
 
-@job(is_ordered=True)
+@job(is_ordered=True, is_backlog=True)
 async def backlog(trial, tasks):
     await trial.publish(tasks, *plain(60))
-    await trial.drain(tasks)
+    await trial.finish(await trial.worker(tasks))
 
 
-@job(is_ordered=True)
+@job(is_ordered=True, is_backlog=True)
 async def backlog_of_queues(trial, mails, thumbs):
     for queue in (mails, thumbs):
         await trial.publish(queue, *plain(30))
-    await trial.drain([mails, thumbs], "-j", 1)
+    await trial.finish(await trial.worker([mails, thumbs], "-j", 1))
 
 
 @job()
@@ -176,18 +176,26 @@ async def rate(trial, lookups):
 
 @job(is_ordered=True)
 async def batch_backlog(trial, rows):
-    await trial.publish(rows, *plain(250))
-    await trial.drain(rows, "--batch", 100, "--batch-wait", "2s")
-    trial.expect("batch sizes", collections.Counter(each.batch_size for each in trial.attempts), {100: 200, 50: 50})
+    await trial.publish(rows, *plain(300))
+    await trial.drain(rows, "--batch", 100, "--batch-wait", "10m")
+    trial.expect("batch sizes", {each.batch_size for each in trial.attempts}, {100})
+
+
+async def share_a_full_batch(trial, queues):
+    workers = [await trial.worker(queues, "--batch", 10, "--batch-wait", "10m") for _ in range(2)]
+    await asyncio.sleep(IDLE_S)
+    await trial.publish(queues[0], *plain(10))
+    await trial.finish(*workers)
 
 
 @job()
-async def batch_two_workers(trial, rows):
-    workers = [await trial.worker(rows, "--batch", 10, "--batch-wait", "10m") for _ in range(2)]
-    await asyncio.sleep(IDLE_S)
-    await trial.publish(rows, *plain(10))
-    await trial.settle()  # a full batch starts at once
-    await trial.stop(*workers)
+async def full_batch(trial, rows):
+    await share_a_full_batch(trial, [rows])
+
+
+@job()
+async def full_batch_of_queues(trial, rows, events):
+    await share_a_full_batch(trial, [rows, events])
 
 
 @job(since=(0, 3), topology_options=("--shared-jobs", "2"))
@@ -256,12 +264,13 @@ async def spreadsheet(trial, labels):
 async def schedule(trial, reports):
     command = ("sh", "-c", 'exec "$0" name "$TASK_SCHEDULED_AT"', TASK_SH)
     worker = await trial.worker(reports, command=command)
-    schedulers = [await trial.start("schedule", "--catch-up", "all", "@every 1s", reports) for _ in range(2)]
-    for scheduler in schedulers:
-        count = len(trial.attempts) + 2
-        await trial.until(lambda: scheduler.is_ready and len(trial.attempts) >= count, "two scheduled runs")
-        await trial.stop(scheduler)
-    await trial.stop(worker)
+    schedulers = []
+    for _ in range(2):
+        schedulers.append(await trial.start_service("schedule", "--catch-up", "all", "@every 1s", reports))
+        await trial.further_starts(2)
+    await trial.stop(schedulers[0])
+    await trial.further_starts(2)
+    await trial.stop(schedulers[1], worker)
     await trial.drain(reports, command=command)
     first = datetime.datetime.fromisoformat(trial.attempts[0].task)
     for index in range(len(trial.attempts)):

@@ -24,6 +24,7 @@ class Process:
         self.proxy = Proxy(trial.admin.broker.port, trial.site.round_trip_s)
         self.task_count = 0  # published or started
         self.failure_count = 0
+        self.round_trips_at_starts = []
         self.is_ready = self.is_stopping = False  # as it reports to systemd
         self.status = self.popen = self.watcher = self.duration_s = None
 

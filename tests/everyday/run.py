@@ -32,7 +32,7 @@ def parse_options():
     parser.add_argument("--against", metavar="EARLIER", help="print the differences from this program or revision")
     parser.add_argument("--job", action="append", choices=JOB_NAMES, metavar="JOB", help="only this job; repeatable")
     parser.add_argument("--site", action="append", choices=SITE_NAMES, help="only this site; repeatable")
-    parser.add_argument("--parallel", type=int, default=12, metavar="N", help="jobs at a time (default: 12)")
+    parser.add_argument("--parallel", type=int, default=16, metavar="N", help="jobs at a time (default: 16)")
     parser.add_argument("-v", "--verbose", action="store_true", help="print each process, with its costs and its log")
     return parser.parse_args()
 

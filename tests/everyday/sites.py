@@ -49,10 +49,11 @@ def printed_by_0_2_1(trial):
 
 
 UNKNOWN_TRAITS = r"cannot read the properties"  # edge-cases.md, "Detecting special queues"
+FIRST_START = r"\.schedule' holds no state"  # edge-cases.md, "Schedules"
 
 SITES = [
     Site("open"),
-    Site("restricted", topology=printed_today, messages=(UNKNOWN_TRAITS,)),
+    Site("restricted", topology=printed_today, messages=(UNKNOWN_TRAITS, FIRST_START)),
     Site("restricted-0.2.1", topology=printed_by_0_2_1, messages=(UNKNOWN_TRAITS,),
          refusals=(r"permission.*\.(schedule|shared-)",)),
     Site("hosted", conf="max_message_size = 524288", user_limits={"max-channels": 20},

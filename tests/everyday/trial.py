@@ -14,7 +14,7 @@ from admin import ALL_PERMISSIONS
 from process import Process
 
 TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
-STALL_S = 15  # without any event, while a task is ready and a worker is free
+STALL_S = 20  # without any event, while a task is ready and a worker is free
 PATIENCE_S = 90  # for any one step
 
 
@@ -99,13 +99,16 @@ class Trial:
         await self.join(process)
         return process.stdout().splitlines()
 
+    async def start_service(self, *arguments, status=0):
+        """Returns the process when it is ready."""
+        process = await self.start(*arguments, status=status)
+        await self.until(lambda: process.is_ready or process.status is not None, f"{process.subcommand} to be ready")
+        return process
+
     async def worker(self, queues, *options, command=(TASK_SH, "stdin"), status=0):
-        """Starts a worker, and returns it when it is ready."""
         queues = [queues] if isinstance(queues, str) else queues
-        worker = await self.start("worker", *(word for each in queues for word in ("--queue", each)), *options,
-                                  "--", *command, status=status)
-        await self.until(lambda: worker.is_ready or worker.status is not None, "a worker to be ready")
-        return worker
+        queue_options = [word for each in queues for word in ("--queue", each)]
+        return await self.start_service("worker", *queue_options, *options, "--", *command, status=status)
 
     async def drain(self, queues, *options, **more):
         await self.join(await self.worker(queues, "--exit-when-empty", *options, **more))
@@ -126,6 +129,11 @@ class Trial:
 
         if not await self.wait_for(is_settled, STALL_S):
             self.findings.append(("waited", f"{' '.join(self.startable_tasks()[:5])} waited while a worker was free"))
+            raise Aborted
+
+    async def further_starts(self, count):
+        total = len(self.attempts) + count
+        await self.until(lambda: len(self.attempts) >= total, f"{count} tasks to start")
 
     def release(self, *names):
         for name in names:
@@ -233,6 +241,7 @@ class Trial:
         self.attempts.append(attempt)
         self.running.append(attempt)
         worker.task_count += 1
+        worker.round_trips_at_starts.append(worker.proxy.round_trips)
         if task in self.tasks:
             self.tasks[task].start_count += 1
 

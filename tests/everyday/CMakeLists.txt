@@ -1,0 +1,6 @@
+if(NOT TARGET taskwire-cli)
+    return() # the tools are not built
+endif()
+taskwire_add_test(everyday extra OWN_BROKER EVERY_VERSION_IF_LONG
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py ${taskwire}
+    PROPERTIES PROCESSORS 5 TIMEOUT 1200) # its jobs run side by side, and need about one core
