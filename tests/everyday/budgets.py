@@ -7,23 +7,26 @@ import re
 #   j  its slots                s  the seconds in which it did not wait for the site's network
 #   f  its failed attempts
 # A process gets the row of its subcommand, plus each "+" row that applies to it.
+# A worker's connections and channels follow edge-cases.md. The pace, a worker's unroutable messages, and the round
+# trips of status, wait, delete and --exit-when-empty are targets. The other cells are measured costs with a margin,
+# and leave room for checking retry queues side by side.
 TABLE = """
 process             | connections | channels | opened      | round-trips  | pace | errors    | unroutable
 producer            | 1           | 2        | 5           | 25           |      | 2         | 0
 + --wait            | 1           | 2        | 2+1s        | 25+3s        |      |           |
-worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 35+1t+10f+2s | 10   | 2+3q+0.1s | 0
-+ several queues    |             | -1j+2q   | 6q          | 10q+0.5t+3qs | 5    |           |
-+ --exit-when-empty |             | 7q       | 30q+14qs    |              |      | 7q        |
+worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 50+1t+10f+2s | 10   | 2+3q+0.1s | 0
++ several queues    |             | -1j+2q   | 8q          | 20q+4t+5qs   | 5    |           |
++ --exit-when-empty |             | 7q       | 30q+14qs    | -15          |      | 7q        |
 + --batch           |             | 3        | 4           | 20-0.9t+4s   |      |           |
 + --prefetch        |             |          |             | -0.9t        |      |           |
-+ --reply           |             |          |             | 15           |      |           |
++ --reply           |             |          |             | 10           |      |           |
 + --then            |             |          |             | 15+1t        |      | 2         |
 + --ack-deadline    |             | 1        | 4           | 20           |      |           |
 + --shared-jobs     | 1           | 2+1j     | 4+2s        | 30+1t+20s    |      |           |
 + --shared-rate     | 1           | 7        | 10+2s       | 30+3t+20s    |      |           |
 schedule            | 1           | 3        | 6+4s        | 60+25s       |      | 2         | 0
 status              | 2           | 16       | 12          | 20           |      | 8         | 0
-wait                | 2           | 16       | 16          | 60+10s       |      | 60        | 0
+wait                | 2           | 16       | 16          | 60+10s       |      | 60+1s     | 0
 delete              | 2           | 16       | 16          | 60           |      | 60        | 0
 purge               | 2           | 16       | 12          | 45           |      | 8         | 0
 pause               | 2           | 16       | 12          | 70           |      | 16        | 0

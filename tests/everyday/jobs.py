@@ -198,12 +198,12 @@ async def full_batch_of_queues(trial, rows, events):
     await share_a_full_batch(trial, [rows, events])
 
 
-@job(since=(0, 3), topology_options=("--shared-jobs", "2"))
+@job(since=(0, 3), topology_options=("--shared-jobs", "3"))
 async def shared_jobs(trial, backups):
-    workers = [await trial.worker(backups, "-j", 2, "--shared-jobs", 2) for _ in range(2)]
+    workers = [await trial.worker(backups, "-j", 2, "--shared-jobs", 3) for _ in range(2)]
     await trial.publish(backups, *["held"] * 4, *plain(4))
     await trial.settle()
-    await asyncio.sleep(1)  # time for a third task to start
+    await asyncio.sleep(1)  # time for a fourth task to start
     await trial.finish(*workers)
 
 
