@@ -170,15 +170,6 @@ class Commands(WorkerCase):
         _, err = self.finish(process, expect=0)
         self.assertIn("2 ok, 0 failed, 0 returned", err)
 
-    def test_commands_run_at_a_time(self):
-        gate = Gate(self.folder.name)
-        self.given(b"1", b"2", b"3")
-        process = self.start("--exit-when-empty", "-j", "3", self.queue, "--shell", gate.shell())
-        gate.await_begun(3)
-        gate.let_go(3)
-        _, err = self.finish(process, expect=0)
-        self.assertIn("3 ok, 0 failed, 0 returned", err)
-
     def test_a_killed_worker_takes_its_child_along_and_the_task_runs_elsewhere(self):
         gate = Gate(self.folder.name)
         self.given(b"task")

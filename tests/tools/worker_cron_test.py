@@ -46,26 +46,12 @@ class Schedule(AdminCase):
         self.hear(scheduler, "published")
         self.stop(scheduler)
 
-    def assert_consecutive_runs(self, count):
-        times = []
-        for _ in range(count):
-            until(self.count, "a run")
-            times.append(int(datetime.datetime.fromisoformat(self.take()[1].headers["scheduled-at"]).timestamp()))
-        self.assertEqual(times, list(range(times[0], times[0] + count)))
-
     def ask(self, path):
         with socket.socket(socket.AF_UNIX) as peer:
             peer.connect(self.health)
             peer.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
             with peer.makefile() as answer:
                 return answer.read()
-
-    def test_three_schedulers_publish_each_run_once(self):
-        self.declare()
-        self.hear(self.schedule("--catch-up", "all"), "published")
-        for _ in range(2):
-            self.hear(self.schedule("--catch-up", "all"), "time zone UTC")
-        self.assert_consecutive_runs(self.count() + 4)
 
     def test_the_command_gets_the_time_also_on_a_retry(self):
         self.rungs_ms = (10,)

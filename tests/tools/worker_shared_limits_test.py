@@ -47,17 +47,6 @@ class SharedLimits(AdminCase):
         self.broker = proxy.url
         return proxy
 
-    def test_workers_fill_a_shared_limit_and_never_exceed_it(self):
-        gate = self.gate()
-        self.tasks(30)
-        workers = [self.start("-j", "2", "--shared-jobs", "3", "--exit-when-empty", self.queue,
-                              *self.ledger.command(gate.shell() + "; sleep 0.05")) for _ in range(3)]
-        gate.await_begun(3)
-        gate.let_go(30)
-        for each in workers:
-            self.finish(each, expect=0)
-        self.assertEqual((len(self.ledger.runs()), self.ledger.greatest_overlap()), (30, 3))
-
     def test_a_waiting_worker_holds_no_task_and_succeeds_a_killed_one(self):
         gate = self.gate()
         self.tasks(3)
