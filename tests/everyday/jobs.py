@@ -7,6 +7,7 @@ import dataclasses
 import datetime
 import inspect
 import json
+import re
 import signal
 import time
 import typing
@@ -262,19 +263,19 @@ async def spreadsheet(trial, labels):
 
 @job(is_ordered=True, since=(0, 3), topology_options=("--schedule",))
 async def schedule(trial, reports):
-    command = ("sh", "-c", 'exec "$0" name "$TASK_SCHEDULED_AT"', TASK_SH)
-    worker = await trial.worker(reports, command=command)
+    worker = await trial.worker(reports, command=("sh", "-c", 'exec "$0" name "$TASK_SCHEDULED_AT"', TASK_SH))
     schedulers = []
     for _ in range(2):
         schedulers.append(await trial.start_service("schedule", "--catch-up", "all", "@every 1s", reports))
         await trial.further_starts(2)
     await trial.stop(schedulers[0])
     await trial.further_starts(2)
-    await trial.stop(schedulers[1], worker)
-    await trial.drain(reports, command=command)
-    first = datetime.datetime.fromisoformat(trial.attempts[0].task)
-    for index in range(len(trial.attempts)):
+    await trial.stop(schedulers[1])
+    runs = [run for each in schedulers for run in re.findall(r"published the run of (\S+)", each.stderr())]
+    first = datetime.datetime.fromisoformat(min(runs))
+    for index in range(len(runs)):
         trial.expect_task(reports, f"{first + datetime.timedelta(seconds=index):%FT%TZ}")
+    await trial.finish(worker)
 
 
 # operating.md

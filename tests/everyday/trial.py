@@ -1,5 +1,6 @@
 """One job at one site: the steps that jobs are written in, and the record that the judge reads."""
 import asyncio
+import collections
 import contextlib
 import dataclasses
 import json
@@ -27,7 +28,6 @@ class Task:
     queue: str
     attempts: list  # the expected values of $TASK_ATTEMPT
     may_be_redelivered: bool = False
-    start_count: int = 0
 
 
 @dataclasses.dataclass
@@ -222,11 +222,12 @@ class Trial:
                 return False
 
     def startable_tasks(self):
+        """The tasks that lack an attempt, and for which a worker has a free slot."""
         busy = [each.worker for each in self.running]
         served = {queue for worker in self.processes if worker.is_serving() and worker.has_room(busy)
                   for queue in worker.queues}
-        return [name for name, task in self.tasks.items()
-                if task.queue in served and task.start_count < len(task.attempts)]
+        starts = collections.Counter(each.task for each in self.attempts)
+        return [name for name, task in self.tasks.items() if task.queue in served and starts[name] < len(task.attempts)]
 
     def read_events(self):
         with contextlib.suppress(BlockingIOError):
@@ -242,8 +243,6 @@ class Trial:
         self.running.append(attempt)
         worker.task_count += 1
         worker.round_trips_at_starts.append(worker.proxy.round_trips)
-        if task in self.tasks:
-            self.tasks[task].start_count += 1
 
     def on_end(self, worker, task, status):
         worker.failure_count += status != "0"
