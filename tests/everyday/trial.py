@@ -16,7 +16,8 @@ from process import Process
 
 TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
-PATIENCE_S = 90  # for any one step
+PATIENCE_S = 90  # without any event, in other steps
+STEP_MAX_S = 300  # however many events there are
 
 
 class Aborted(Exception):
@@ -151,7 +152,7 @@ class Trial:
 
     async def until(self, condition, what):
         if not await self.wait_for(condition, PATIENCE_S):
-            self.findings.append(("hung", f"waited {PATIENCE_S} s for {what}"))
+            self.findings.append(("hung", f"timed out waiting for {what}"))
             raise Aborted
 
     # Running a job.
@@ -208,8 +209,8 @@ class Trial:
         return pipe
 
     async def wait_for(self, condition, silence_s):
-        """Returns False after `silence_s` without an event, or after PATIENCE_S in all."""
-        deadline = time.monotonic() + PATIENCE_S
+        """Returns False after `silence_s` without an event, or after STEP_MAX_S in all."""
+        deadline = time.monotonic() + STEP_MAX_S
         while True:
             if self.refused or any(each.status not in (None, each.expected_status) for each in self.processes):
                 raise Aborted
