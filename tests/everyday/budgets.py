@@ -14,7 +14,7 @@ TABLE = """
 process             | connections | channels | opened      | round-trips  | pace | errors    | unroutable
 producer            | 1           | 2        | 5           | 25           |      | 2         | 0
 + --wait            | 1           | 2        | 2+1s        | 25+3s        |      |           |
-worker              | 2           | 4+1j+1q  | 10+1j+4f+1s | 50+1t+10f+2s | 10   | 2+3q+0.1s | 0
+worker              | 2           | 4+1j+1q  | 12+1j+4f+2s | 50+1t+10f+2s | 10   | 2+3q+0.1s | 0
 + several queues    |             | -1j+2q   | 8q          | 20q+4t+5qs   | 5    |           |
 + --exit-when-empty |             | 7q       | 30q+14qs    | -15          |      | 7q        |
 + --batch           |             | 3        | 4           | 20-0.9t+4s   |      |           |
