@@ -26,6 +26,7 @@ class Job:
     is_backlog: bool = False  # one slot takes one ready task after another, so its pace has a budget
     since: tuple = ()  # the first version that has its options
     topology_options: tuple = ()
+    environment: dict = dataclasses.field(default_factory=dict)  # options that earlier releases may ignore
     messages: tuple = ()  # patterns of the warnings that the manual announces for it
 
     def __post_init__(self):
@@ -280,7 +281,7 @@ async def schedule(trial, reports):
 
 # operating.md
 
-@job()
+@job(environment={"TASKWIRE_ORDINARY_QUEUES": "true"})
 async def incident(trial, mails, later):
     worker = await trial.worker(mails)
     broken = await trial.publish(mails, "broken", "broken")

@@ -58,7 +58,7 @@ class Process:
             "PATH": os.environ["PATH"], "AMQP_URL": self.trial.admin.url(user, await self.proxy.listen()),
             "WORKER_NUMBER": str(self.number), "NOTIFY_SOCKET": str(self.path("notify")), "TASKWIRE_COLOR": "always",
             "TASKWIRE_WITHIN": "20s",  # on a busy machine, a worker can need more than a second to answer
-            **self.trial.site.environment}
+            **self.trial.site.environment, **self.trial.job.environment}
         self.path("in").write_text(stdin)
         started = time.monotonic()
         with self.path("in").open() as source, self.path("out").open("w") as out, self.path("err").open("w") as err:
