@@ -22,6 +22,7 @@ using scheduling::scheduler;
 constexpr broker_version honours_consumer_timeout{4, 3, 0};
 constexpr std::chrono::milliseconds longest_task = std::chrono::hours{24 * 365};
 constexpr std::chrono::seconds leases_end_time_max{5};
+constexpr std::chrono::seconds fetch_end_time_max{5};
 
 /// RabbitMQ closes a connection that reads nothing for 30 s.
 constexpr std::chrono::seconds space_wait_max{10};
@@ -166,6 +167,16 @@ asio::awaitable<void> driver::close_runner(std::function<bool()> is_hurried) {
         waiters_.push_back(changed); // for a second signal, or the end of --drain-timeout
         co_await changed->wait();
     }
+}
+
+/// The scheduler does not wait for a slow fetch, but that can still hold acknowledgements back.
+asio::awaitable<bool> driver::collect_receipts() {
+    co_await await_change([this] { return !acks_.holds_any(); }, fetch_end_time_max);
+    if (acks_.holds_any())
+        co_return false;
+    acks_.flush();
+    const bool are_received = co_await receipts_.collect(sink_);
+    co_return are_received;
 }
 
 asio::awaitable<void> driver::close() {

@@ -85,7 +85,8 @@ class driver {
     /// basic.get, until their tasks are settled.
     std::size_t lingering_consumer_count(std::size_t queue) const;
     ack_receipts& receipts() { return receipts_; }
-    asio::awaitable<bool> collect_receipts() { return receipts_.collect(sink_); }
+    /// Returns false if an acknowledgement may be lost. A further task can arrive meanwhile.
+    asio::awaitable<bool> collect_receipts();
     /// Awaits the end of what the runner keeps between runs. No run may be left.
     asio::awaitable<void> close_runner(std::function<bool()> is_hurried);
     /// Closes the channels, after all acknowledgements.

@@ -30,6 +30,7 @@ class ack_sender {
     /// Until release(), flush() leaves out the acknowledgements of that channel.
     void hold(const scheduling::origin& from) { held_origins_.push_back(from); }
     void release(std::size_t queue);
+    bool holds_any() const { return !held_.empty(); }
     ack_receipts& receipts() { return receipts_; }
     /// True if the scheduler waits to hear that one of the pending acknowledgements was sent.
     bool has_urgent() const;

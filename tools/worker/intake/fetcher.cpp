@@ -14,10 +14,10 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// A temporary consumer that gets nothing for this long may have lost its tasks to other workers.
-constexpr std::chrono::milliseconds bulk_silence_max{500};
-/// Workers often compete for a single task, and the loser must not leave its slot idle for long.
-constexpr std::chrono::milliseconds single_silence_max{100};
+/// A consumer that gets nothing for this long may have lost its tasks to other workers.
+constexpr std::chrono::milliseconds silence_max{100};
+/// If the queue is not empty after this many checks, it serves only other consumers.
+constexpr int silence_check_count_max = 10;
 
 /// A basic.get that finds no leader closes the connection, and so fails the other queues' requests.
 bool names_another_queue(const error& fault, const std::string& own) {
@@ -146,28 +146,33 @@ asio::awaitable<void> fetcher::consume(std::size_t count) {
         throw;
     }
     has_consumed_ = true;
-    // An acknowledgement would give the consumer new credit, so it waits for the cancel.
-    if (count > 1)
-        acks_.hold(from);
     co_await receive(on, from, count);
 }
 
+/// The consumer pauses by itself after `count` tasks. If fewer come, it is paused once no delivery
+/// can be on its way; see is_empty_for.
 asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std::size_t count) {
-    const std::function<bool()> is_open = [this] { return !is_closed_; };
-    auto silence_max = count > 1 ? bulk_silence_max : single_silence_max;
-    while (count > 0 && !is_closed_) {
+    int check_count = 0;
+    int empty_count = 0;
+    bool is_paused = false;
+    for (std::size_t received = 0; received < count && !is_closed_;) {
         if (sink_.is_full())
             co_await sink_.await_space();
-        std::optional<delivery> next = co_await on.next_within(silence_max);
+        const auto wait = is_paused || empty_count > 0 ? std::chrono::milliseconds{0} : silence_max;
+        std::optional<delivery> next = co_await on.next_within(wait);
         if (next) {
-            --count;
+            if (++received == 1 && count > 1) // an acknowledgement would give it new credit
+                acks_.hold(from);
+            check_count = empty_count = 0;
             sink_.put(from, on, *std::move(next));
-        } else if (silence_max.count() > 0) {
-            co_await await_quiet(on, queue_.name, is_open); // the broker may only be slow
-            co_await on.pause();
-            silence_max = {}; // all that it has delivered is here now
-        } else {
+        } else if (is_paused) {
             break;
+        } else if (empty_count < 2 && ++check_count <= silence_check_count_max) {
+            const bool is_empty = co_await is_empty_for(on, queue_.name);
+            empty_count = is_empty ? empty_count + 1 : 0;
+        } else {
+            co_await on.pause();
+            is_paused = true;
         }
     }
 }

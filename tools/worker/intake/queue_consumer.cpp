@@ -39,12 +39,6 @@ asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
     }
 }
 
-/// A quorum queue whose leader is busy for 250 ms reports no messages and no consumers.
-asio::awaitable<bool> is_empty_for(consumer on, std::string queue) {
-    const queue_counts counts = co_await read_queue_counts(on, queue);
-    co_return counts.ready == 0 && counts.consumers > 0;
-}
-
 asio::awaitable<bool> may_lack_leader_for(consumer on, std::string queue) {
     try {
         const queue_counts counts = co_await read_queue_counts(on, queue);
@@ -56,22 +50,10 @@ asio::awaitable<bool> may_lack_leader_for(consumer on, std::string queue) {
 
 } // namespace
 
-/// While the queue has messages, one of them is on its way here. When it has none, that may still
-/// be true of its last one, but the next answer comes after that delivery. A quorum queue answers
-/// the checks from memory, while its deliveries can wait for a slow disk.
-asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted,
-                                  std::function<bool()> expects_more) {
-    int empty_count = 0;
-    for (int count = 0; empty_count < 2 && wanted(); ++count) {
-        if (count >= quiet_check_count_max && (!expects_more || !expects_more()))
-            break;
-        try {
-            const bool is_empty = co_await is_empty_for(on, queue);
-            empty_count = is_empty ? empty_count + 1 : 0;
-        } catch (const error&) {
-            break; // there is no channel, so nothing is on its way
-        }
-    }
+/// A quorum queue whose leader is busy for 250 ms reports no messages and no consumers.
+asio::awaitable<bool> is_empty_for(consumer on, std::string queue) {
+    const queue_counts counts = co_await read_queue_counts(on, queue);
+    co_return counts.ready == 0 && counts.consumers > 0;
 }
 
 bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments) {
@@ -224,14 +206,24 @@ void queue_consumer::cancel(bool awaits_quiet) {
 
 asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation) {
     const auto is_current = [&] { return is_open() && generation == generation_; };
-    const std::function<bool()> may_receive = [&] { return is_current() && report_.has_credit(); };
+    const auto may_receive = [&] { return is_current() && report_.has_credit(); };
     for (wake_up pause(strand_); report_.check_leader && may_recover_ && may_receive();) {
         const bool is_leaderless = co_await may_lack_leader_for(consumer_, queue_.name);
         if (!is_leaderless)
             break;
         co_await pause.wait_for(unavailable_pause_max);
     }
-    co_await await_quiet(consumer_, queue_.name, may_receive, report_.awaits_deliveries);
+    // A quorum queue answers the checks from memory, while its deliveries can wait for a slow disk.
+    for (int count = 0, empty_count = 0; empty_count < 2 && may_receive(); ++count) {
+        if (count >= quiet_check_count_max && !report_.awaits_deliveries())
+            break;
+        try {
+            const bool is_empty = co_await is_queue_empty();
+            empty_count = is_empty ? empty_count + 1 : 0;
+        } catch (const error&) {
+            break; // there is no channel, so nothing is on its way
+        }
+    }
     if (is_current())
         send_cancel();
 }

@@ -19,10 +19,10 @@ namespace taskwire::tools::worker {
 /// it, so the refusal can also come after a reconnect. Returns true if a new try makes sense.
 bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments);
 
-/// Returns when no delivery is on its way to the consumer, so that none can cross a cancel. It
-/// checks the queue only while `wanted` is true, and beyond 50 checks only while `expects_more` is.
-asio::awaitable<void> await_quiet(consumer on, std::string queue, std::function<bool()> wanted,
-                                  std::function<bool()> expects_more = {});
+/// While the queue has messages, one of them is on its way to a consumer with credit. When it has
+/// none, that may still be true of its last one, but the next answer comes after that delivery. So
+/// a cancel is safe after two empty answers in a row. *Errors*: throws taskwire::error.
+asio::awaitable<bool> is_empty_for(consumer on, std::string queue);
 
 /// One of the scheduler's consumers. From `subscribe` to `cancel` it keeps a consumer on the
 /// broker, and starts a new one on a new channel after each interruption.
