@@ -50,7 +50,7 @@ void scheduler::fetch_redeliveries() {
     const bool has_shared_limit = !options_.shared_limits.empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
         redelivery_search& search = queues_[queue].search;
-        if (!actions_.is_due(search.due_at(), now_))
+        if (search.due_at() == never)
             continue;
         const auto lacks_claim = [queue](const auto& entry) {
             const task& each = entry.second;
@@ -61,7 +61,8 @@ void scheduler::fetch_redeliveries() {
             has_shared_limit && !drain_.is_on && history_.finished().has_any(queue, now_);
         if (std::ranges::none_of(tasks_, lacks_claim) && !awaits_finished)
             search.stop();
-        else if ((has_shared_limit || drain_.is_on) && poller_.fetch_without_room(queue, now_))
+        else if ((has_shared_limit || drain_.is_on) && actions_.is_due(search.due_at(), now_) &&
+                 poller_.fetch_without_room(queue, now_))
             search.set_fetching(true);
     }
 }

@@ -162,6 +162,8 @@ void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
 void scheduling_rules::on_paused(std::size_t queue, bool is_paused) {
     queues_[queue].is_paused = is_paused;
     queues_[queue].changed_at = time_.now();
+    if (is_paused) // the fetches give up their slots, even if a resume follows at once
+        queues_[queue].fetch.credit = queues_[queue].probe.credit = 0;
     if (is_paused && (must_poll() || options_.batch_size > 1))
         coverage_.count(rule::pause);
 }
@@ -280,6 +282,7 @@ void scheduling_rules::see(const action::run& what) {
         held_task& started = hand_.at(each);
         started_count_ += started.started_at == never ? 1 : 0;
         started.is_running = true;
+        started.is_over = false; // that was another copy of the task
         started.is_suspect = expects_suspects_;
         started.slot = what.slot;
         started.started_at = time_.now();
@@ -342,7 +345,9 @@ void scheduling_rules::see(const tools::scheduling::task_event& event) {
     using enum tools::scheduling::event_kind;
     if (event.kind == over)
         for (auto& [which, each] : hand_)
-            each.is_over |= (each.slot || each.held_up_at != never) && !each.is_running &&
+            each.is_over |= (each.slot || each.held_up_at != never ||
+                             (each.is_suspect && !event.task_id.empty())) &&
+                            !each.is_running &&
                             (event.task_id.empty() || std::to_string(each.task) == event.task_id);
     if (event.kind != runs_already && event.kind != known_as_done)
         return;
@@ -582,7 +587,7 @@ bool scheduling_rules::occupies_room(const held_task& task) const {
     // the acknowledgements of ended runs are gathered for a moment.
     if (options_.prefetches() && (!task.is_unsettled || (task.slot && !task.is_running)))
         return false;
-    return task.slot ? !task.is_over : task.is_waiting();
+    return !task.is_over && (task.slot || task.is_waiting());
 }
 
 bool scheduling_rules::is_suspect(std::uint64_t crash_count) const {

@@ -39,7 +39,8 @@ constexpr std::array regression_seeds{
     regression{37722, "a polled queue used the prefetch that consumers had been given"},
     regression{6879, "a fetch from an empty queue overtook a higher queue"},
     regression{129367, "a search for a redelivery handed delayed tasks back for ever"},
-    regression{254774, "the poll of one queue made another's old count look fresh"}};
+    regression{254774, "the poll of one queue made another's old count look fresh"},
+    regression{309097, "a search that had nothing to find stayed pending for minutes"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
@@ -140,7 +141,9 @@ class task_world {
         }
         const auto& scheduling = options_.scheduling;
         check(host_->is_idle(), "all tasks leave their queues");
-        const bool are_alone = scheduling.prefetch == 1 && !scheduling.has_several_queues();
+        // A worker that polls can lose its connection to a queue without a leader, which is a
+        // fault.
+        const bool are_alone = scheduling.prefetch == 1 && !scheduling.fetches_on_demand();
         book_->judge(is_peace() && are_alone, scheduling.retries);
         if (scheduling.has_several_queues() && !scheduling.is_strict && scheduling.slot_count == 1)
             tasks::check_first_turns(scheduling, all_.coverage);
