@@ -3,7 +3,10 @@
 
 Usage: worker_side_jobs_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import subprocess
 import time
+
+import pika
 
 import worker_support
 from admin_support import AdminCase
@@ -147,6 +150,17 @@ class Pause(SideJobCase):
         self.broker = self.add_user('<<"max-connections">> => 1', ".*")
         self.pause()
         self.hear(worker, "is paused")
+
+    def test_a_producer_outwaits_a_brief_limit_on_connections(self):
+        self.produce()
+        url = self.add_user('<<"max-connections">> => 1', ".*")
+        other = pika.BlockingConnection(pika.URLParameters(url))
+        proxy = MethodProxy(url)
+        self.addCleanup(proxy.stop)
+        with subprocess.Popen([worker_support.PRODUCER, "-q", "--url", proxy.url, self.queue, "task"]) as producer:
+            until(lambda: proxy.request_count > 3, "the refusal of a login")
+            other.close()
+        self.assertEqual((producer.returncode, self.count()), (0, 1))
 
     def test_a_worker_without_a_spare_channel_still_pauses(self):
         self.produce(*"x" * 1000)

@@ -27,6 +27,11 @@ bool is_away(const error& refusal) {
     return interruption_of(refusal) == proto::interruption::away;
 }
 
+bool is_over_connection_limit(const error& fault) {
+    return fault.code() == reply_code::not_allowed && fault.reason() != nullptr &&
+           fault.reason()->text.find("connection limit") != std::string::npos;
+}
+
 bool is_channel_error(const error& why) {
     return why.code() == reply_code::access_refused || why.code() == reply_code::not_found ||
            why.code() == reply_code::resource_locked ||

@@ -29,6 +29,7 @@ std::optional<std::uint64_t> refused_size(std::string_view text);
 
 /// True if the broker refused a channel because the user, the node or the connection has too many.
 bool is_channel_limit(const error& fault);
+bool is_over_connection_limit(const error& fault);
 
 /// True if the message itself was refused, so that another try would end the same way.
 bool is_message_refused(const publish_outcome& outcome);

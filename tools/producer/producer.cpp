@@ -1,5 +1,7 @@
 #include <producer/producer.hpp>
 
+#include <broker/errors.hpp>
+
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
@@ -90,8 +92,7 @@ int producer::run() {
 
 asio::awaitable<void> producer::work() {
     try {
-        const auto how = make_client_options();
-        client_ = co_await client::open(strand_, how);
+        co_await connect();
         watch_.on_opened();
         client_.wait_closed([this](const close_reason& why) { on_closed(why); });
         says_.detail(fmt::format("connected to {} as '{}', vhost '{}'", context_.hosts,
@@ -123,6 +124,22 @@ asio::awaitable<void> producer::work() {
     }
     if (results_)
         co_await await_results(*results_);
+}
+
+/// Workers open a second connection for a moment, so a limit on connections may pass at once.
+asio::awaitable<void> producer::connect() {
+    constexpr std::chrono::milliseconds pause{500};
+    const client_options how = make_client_options();
+    for (int retries_left = options_.shared.reconnect ? 0 : 6;; --retries_left) {
+        try {
+            client_ = co_await client::open(strand_, how);
+            co_return;
+        } catch (const error& fault) {
+            if (retries_left == 0 || !is_over_connection_limit(fault))
+                throw;
+        }
+        co_await changed_.wait_for(pause);
+    }
 }
 
 /// If the broker cannot be reached at the start, the address is probably wrong: the producer waits

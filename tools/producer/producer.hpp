@@ -50,6 +50,7 @@ class producer {
 
     // producer.cpp: the course of a run
     asio::awaitable<void> work();
+    asio::awaitable<void> connect();
     client_options make_client_options();
     bool shares_connection() { return results_ && results_->replies().shares_connection(); }
     asio::awaitable<void> find_target();

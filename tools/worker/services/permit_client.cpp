@@ -25,11 +25,6 @@ constexpr std::chrono::hours line_renewal_interval{1};
 constexpr std::uint64_t permit_roll_rounds = 4;
 constexpr std::chrono::seconds permit_roll_time_max{1};
 
-bool is_over_connection_limit(const error& fault) {
-    return fault.code() == reply_code::not_allowed && fault.reason() != nullptr &&
-           fault.reason()->text.find("connection limit") != std::string::npos;
-}
-
 } // namespace
 
 permit_client::permit_client(connections& over, settings options)
