@@ -69,6 +69,14 @@ TEST_SUITE("a queue that may be federated") {
         }
     }
 
+    TEST_CASE("gets the next one soon, as long as they bring tasks") {
+        fixture at({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
+        at.end(poll_empty_queues(poll_empty_queues(at).after(2s)).answer_fetch("pulled", 0));
+        const auto next = poll_empty_queues(at.after(poller::upstream_time)).one<action::fetch>();
+        at.tasks.on_fetched(next, std::nullopt, at.now);
+        CHECK(poll_empty_queues(at.after(4s)).actions.empty());
+    }
+
     TEST_CASE("gets it only once it has shown a leader") {
         for (const bool has_leader : {false, true}) {
             fixture at({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});

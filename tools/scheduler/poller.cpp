@@ -62,8 +62,8 @@ void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time) {
 }
 
 void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now) {
-    if (options_.is_strict &&
-        sources_.front().ready == 0U) // the slot must not pass over a newer task
+    // The slot must not pass over a newer task.
+    if (options_.is_strict && sources_.front().ready == 0U)
         counts_expire_at_ = now;
     if (run_time < queue_selector::run_time_min)
         selector_.charge(queue, queue_selector::run_time_min - run_time);
@@ -75,6 +75,14 @@ void poller::set_ready(source& of, std::uint64_t ready, time_point now) const {
     of.ready = ready;
     of.ready_since = ready == 0 ? never : std::min(of.ready_since, now);
     if (ready > 0)
+        on_task_seen(of, now);
+}
+
+void poller::on_task_seen(source& of, time_point now) const {
+    of.is_pulling = of.uses.federation && (of.is_pulling || now - upstream_time < of.waited_at);
+    if (of.is_pulling)
+        of.federation_at = now + upstream_time;
+    else
         postpone(of.federation_at, options_.polling.federation, now);
 }
 
@@ -87,6 +95,7 @@ void poller::on_delivery(const origin& from, time_point now) {
             counts_expire_at_ = idle_poll_at_ = now;
         return;
     }
+    on_task_seen(of, now);
     idle_poll_at_ = now + idle_pause_min;
     of.fetch.tasks_left = saturating_sub(of.fetch.tasks_left, 1);
     if (of.fetch.is_awaited(now))
@@ -123,9 +132,11 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
     const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
     assert(answered.is_in_flight() && answered.tasks_left <= asked.count);
     postpone(of.probe_at, options_.polling.probe, now);
+    if (!asked.is_probe)
+        of.waited_at = std::min(of.waited_at, now);
     if (asked.is_probe && ready)
         of.leader_seen_at = now;
-    else
+    else if (asked.is_probe || !of.is_pulling)
         postpone(of.federation_at, options_.polling.federation, now);
     if (ready)
         set_ready(of, *ready, now);
@@ -320,7 +331,10 @@ void poller::serve_federation(const capacity& room, std::uint64_t spare_count, t
     }
     spare_count -= send_probes(room, spare_count, now);
     for (std::size_t next = 0; next < due.size() && next < spare_count; ++next) {
-        send(sources_[due[next]].fetch, 1, now);
+        source& of = sources_[due[next]];
+        of.waited_at = never;
+        of.is_pulling = false;
+        send(of.fetch, 1, now);
         actions_.push(action::fetch{.queue = due[next], .uses_consumer = true});
     }
 }

@@ -36,6 +36,10 @@ class poller {
     /// A queue that has shown a leader is fetched from for this long, even if it is empty.
     static constexpr std::chrono::seconds leader_lifetime{2};
 
+    /// Tasks that appear this soon after a fetch has waited at an empty queue may be from its
+    /// upstream. The next such fetch then comes this long after the last task.
+    static constexpr std::chrono::milliseconds upstream_time{500};
+
     poller(const scheduler_options& options, const consumer_set& consumers, action_queue& actions);
 
     void set_access(std::size_t queue, const queue_access& access, const queue_traits& traits,
@@ -93,6 +97,9 @@ class poller {
         bool is_slow = false;
         time_point probe_at = never;
         time_point federation_at = never; // see poll_intervals
+        time_point waited_at =
+            time_point::min(); // the end of the last such fetch; `never` during it
+        bool is_pulling = false;
         time_point leader_seen_at = time_point::min();
         time_point bulk_allowed_at = {};
         time_point delivery_due_at = {}; // see delivery_wait
@@ -103,6 +110,7 @@ class poller {
     };
 
     void set_ready(source& of, std::uint64_t ready, time_point now) const;
+    void on_task_seen(source& of, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
     bool measure_demand(const capacity& room, std::uint64_t task_limit, time_point now);
