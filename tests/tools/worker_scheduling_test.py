@@ -167,6 +167,19 @@ class Consumers(SchedulingCase):
             self.finish(worker, 0)
         self.assertEqual(([body for _, _, body in self.runs()], self.count()), (["first", "second"], 1))
 
+    def test_a_reconnect_in_a_drain_casts_no_doubt_on_earlier_acknowledgements(self):
+        self.fill(self.queue, ["first", "second"])
+        proxy = self.through_proxy()
+        worker = self.start("-v", "-j2", "--max-tasks", "2", "--no-roll-call", self.queue, "--shell", self.gate.shell())
+        self.gate.await_begun(2)
+        self.gate.let_go()
+        until(lambda: self.consumers(self.queue) == 1, "the first acknowledgement")
+        self.assertRaises(subprocess.TimeoutExpired, worker.wait, 2)
+        proxy.reset_connections()
+        self.hear(worker, "redelivered while it is running")
+        self.gate.let_go()
+        self.finish(worker, 0)
+
     def test_the_weights_divide_a_prefetch(self):
         self.fill(self.queue, range(40))
         self.fill(self.other, range(40))

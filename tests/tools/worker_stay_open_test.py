@@ -148,9 +148,10 @@ class Lifetime(StayOpenCase):
         for options, status in (([], 3), (["--drain-timeout", "1s"], 0)):
             with self.subTest(status=status):
                 self.publish(b"task")
-                out, _ = self.serve("--kill-after", "1h", *options, "--shell",
-                                    f"sleep 100 >&- 2>&- & echo $!; {loop(DONE)[1]}; exit {status}")
+                out, err = self.serve("--kill-after", "1h", *options, "--shell",
+                                      f"sleep 100 >&- 2>&- & echo $!; {loop(DONE)[1]}; exit {status}")
                 self.assertFalse(is_running(int(out)))
+                self.assertIn("terminating the processes", err)
 
     def test_a_child_that_exits_between_tasks_costs_nothing(self):
         self.given(*[b"task"] * 30)

@@ -128,11 +128,8 @@ void child::process::finish_if_complete() {
 
 /// The child stays uncollected meanwhile, so that terminate() can cut the wait short.
 void child::process::end_session() {
-    if (!has_succeeded(pid_) ||
-        clock::now() >= started_at_ + result_.wall_time + spec_.kill_after) {
-        tell_of(child_notice::outlived);
+    if (!has_succeeded(pid_) || clock::now() >= started_at_ + result_.wall_time + spec_.kill_after)
         return terminate();
-    }
     wait_timer_.expires_after(poll_interval_.next());
     wait_timer_.async_wait([self = self_.lock()](const asio::error_code& error) {
         if (!error)
@@ -202,6 +199,8 @@ void child::process::terminate() {
     if (!is_uncollected() || stopping_ != stopping::no)
         return;
     stopping_ = stopping::asked;
+    if (spec_.ends_session && stage_ == stage::exited && !members_of(pid_).empty())
+        tell_of(child_notice::outlived);
     end_by(SIGTERM);
     send(SIGCONT); // a stopped process would not see the TERM
     stop_timer_.expires_after(spec_.kill_after);

@@ -290,7 +290,7 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
 }
 
 void driver::on_taken_back(const scheduling::origin& from, const error& reason) {
-    receipts_.on_channel_lost(from);
+    receipts_.forget(from);
     const std::string id =
         scheduler_.on_channel_lost(from, scheduling::channel_loss::timed_out, clock::now());
     report_.on_taken_back(from.queue, reason, id);
@@ -300,7 +300,7 @@ void driver::on_taken_back(const scheduling::origin& from, const error& reason) 
 void driver::on_consumer_failed(const scheduling::origin& from, const error& reason) {
     report_.on_consumer_failed(from.queue, reason);
     if (is_channel_error(reason))
-        receipts_.on_channel_lost(from);
+        receipts_.forget(from);
     if (reason.code() != errc::consumer_cancelled) // that leaves the channel open
         scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
     execute_actions();

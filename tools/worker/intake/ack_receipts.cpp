@@ -17,6 +17,7 @@ namespace {
 constexpr std::chrono::seconds receipt_time_max{8};
 constexpr std::chrono::milliseconds consumer_check_pause{10};
 constexpr std::chrono::milliseconds consumer_check_time_max{500};
+constexpr spec::channel::flow round_trip{.active = true};
 
 } // namespace
 
@@ -27,22 +28,45 @@ void ack_receipts::on_settled(const scheduling::origin& from, const consumer& so
     if (requeues || used.may_hold_back) // a channel that closes requeues, too
         return;
     const queue_traits& traits = queues_[from.queue].traits;
-    used.may_hold_back = (traits.is_quorum || !traits.is_complete) &&
-                         used.count > proto::pending_settlements::forwarded_max;
+    used.may_hold_back =
+        (traits.is_quorum || !traits.is_complete) &&
+        used.count - used.barrier_count > proto::pending_settlements::forwarded_max;
     if (used.may_hold_back || tasks_.is_draining())
         used.source = source;
+    ask_early(on.epoch);
 }
 
 void ack_receipts::on_barrier(const scheduling::origin& from) {
-    const auto is_covered = [&from](const auto& each) { return each.second.from == from; };
     if (!tasks_.is_draining())
-        std::erase_if(channels_, is_covered);
-    for (auto& each : channels_) // cancel-ok precedes the commit, so a round trip is still due
-        if (is_covered(each))
-            each.second = {.from = from, .source = each.second.source};
+        return forget(from);
+    for (auto& [epoch, used] : channels_) {
+        if (used.from != from)
+            continue;
+        used.barrier_count = used.count;
+        used.may_hold_back = false;
+        ask_early(epoch); // cancel-ok precedes the commit, so a round trip is still due
+    }
 }
 
-void ack_receipts::on_channel_lost(const scheduling::origin& from) {
+/// A drain can take hours, and a connection that is lost meanwhile would leave this in doubt.
+void ack_receipts::ask_early(std::uint64_t epoch) {
+    used_channel& used = channels_.at(epoch);
+    if (!used.source || used.may_hold_back || tasks_.is_idle() ||
+        std::exchange(used.is_asking, true))
+        return;
+    used.source.request(round_trip,
+                        [this, epoch, count = used.count](const auto& fault, const auto&) {
+                            const auto found = channels_.find(epoch);
+                            if (fault || found == channels_.end())
+                                return;
+                            found->second.is_asking = false;
+                            if (found->second.count == count)
+                                found->second.source = {};
+                            ask_early(epoch);
+                        });
+}
+
+void ack_receipts::forget(const scheduling::origin& from) {
     std::erase_if(channels_, [&from](const auto& each) { return each.second.from == from; });
 }
 
@@ -80,7 +104,6 @@ asio::awaitable<bool> ack_receipts::collect(const delivery_sink& sink) {
 /// basic.get is the last resort, because the task that it may bring has to be handed back.
 asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& sink) {
     try {
-        const spec::channel::flow round_trip{.active = true};
         co_await used.source.request(round_trip);
         if (!used.may_hold_back)
             co_return true;

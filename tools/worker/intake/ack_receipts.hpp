@@ -23,7 +23,7 @@ class ack_receipts {
     void on_settled(const scheduling::origin& from, const consumer& source, proto::channel_id on,
                     std::size_t count, bool requeues);
     void on_barrier(const scheduling::origin& from);
-    void on_channel_lost(const scheduling::origin& from);
+    void forget(const scheduling::origin& from);
     void on_channel_lost(proto::channel_id on) { channels_.erase(on.epoch); }
     void on_disconnected();
 
@@ -34,11 +34,14 @@ class ack_receipts {
   private:
     struct used_channel {
         scheduling::origin from;
-        std::size_t count = 0; // of settlements since the last barrier
+        std::size_t count = 0;         // of settlements
+        std::size_t barrier_count = 0; // of those before the last barrier
         bool may_hold_back = false;
         consumer source = {}; // set if a receipt is due
+        bool is_asking = false;
     };
 
+    void ask_early(std::uint64_t epoch);
     asio::awaitable<bool> ask(used_channel used, const delivery_sink& sink);
     asio::awaitable<bool> await_no_consumer(std::size_t queue);
 

@@ -56,10 +56,6 @@ void ack_sender::flush() {
 
 void ack_sender::send(const settlement& last, bool is_multiple, std::size_t holder_count,
                       const std::vector<scheduling::action::settle>& covered) {
-    // The channel of a probe has only one task, and closes with the control connection.
-    if (!last.from.is_probe)
-        receipts_.on_settled(last.from, std::get<consumer>(last.source), last.id.channel,
-                             holder_count, last.request.requeues);
     const auto on_sent = [this, covered, on = last.id.channel](settle_result result) {
         if (result != settle_result::sent)
             receipts_.on_channel_lost(on);
@@ -84,8 +80,10 @@ void ack_sender::send(const settlement& last, bool is_multiple, std::size_t hold
             from->ack(last.id, on_sent);
         if (needs_reply)
             from->request(later, on_reply);
-        return;
+        return receipts_.on_settled(last.from, *from, last.id.channel, holder_count,
+                                    last.request.requeues);
     }
+    // The channel of a probe has only one task, and closes with the control connection.
     const auto& on = std::get<channel>(last.source);
     if (last.request.requeues)
         on.send(spec::basic::nack{last.id.delivery_tag, false, true}, on_sent);

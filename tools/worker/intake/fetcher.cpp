@@ -188,7 +188,7 @@ void fetcher::report(const error& fault) const {
 void fetcher::forget_closed_channel() const {
     const std::optional<close_reason> reason = channel_ ? channel_.reason() : std::nullopt;
     if (reason && is_channel_error(error(failure{reason->code})))
-        acks_.receipts().on_channel_lost(from_);
+        acks_.receipts().forget(from_);
 }
 
 asio::awaitable<void> fetcher::close() {

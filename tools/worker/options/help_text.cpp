@@ -53,8 +53,8 @@ command_help help_text() {
                   "--max-tasks or --once, or the circuit breaker was open."},
             {"64", "The command line or the configuration is invalid."},
             {"69", "The broker was unreachable for longer than --reconnect."},
-            {"75", "Tasks were returned to the queue, or the worker stopped before its exit "
-                   "condition was met."},
+            {"75", "Tasks were returned to the queue or may run again, or the worker stopped "
+                   "before its exit condition was met."},
             {"77", "The broker refused the login or a permission."},
             {"78", "The queue is missing or is a stream, or the command cannot be executed."},
             {"130", "The worker was stopped by INT."},

@@ -185,7 +185,8 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "Treat queues with unreadable properties as ordinary",
           "An ordinary queue is not auto-delete, does not expire, and has no single active "
           "consumer. A worker without the configure permission cannot check that, so by default it "
-          "keeps a consumer during a pause, which holds a task."},
+          "keeps a consumer during a pause, which holds a task. With this option, the broker can "
+          "delete a queue that is not ordinary."},
          {"--rate", takes::parsed("N/TIME", out.rate.interval, parse_rate),
           "Limit how often tasks start, such as 10/s or 30/m",
           "The limit applies to this worker alone. The other tasks stay in the queue."},

@@ -71,8 +71,7 @@ std::string describe(child_notice what, pid_t command) {
     case child_notice::unreachable:
         return "its command is running as another user, and cannot be terminated";
     case child_notice::outlived:
-        return "terminating the processes that the child has left behind; they get --kill-after "
-               "to finish if it exits with status 0";
+        return "terminating the processes that still run after the child's exit (see --kill-after)";
     }
     return {};
 }

@@ -119,8 +119,8 @@ void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
         return;
     const bool fetches = options_.fetches_on_demand() || options_.batch_size;
     log_.warning_once(fmt::format(
-        "cannot read the properties of queue '{}': {}; {}; if it is an ordinary queue, add "
-        "--ordinary-queues",
+        "cannot read the properties of queue '{}': {}; add --ordinary-queues if it is an ordinary "
+        "queue; {}",
         queues_[queue].name, obstacle,
         fetches ? "if it has a single active consumer its tasks can overlap, and if it is "
                   "auto-delete or expires the broker can delete it; a worker with one queue and no "
