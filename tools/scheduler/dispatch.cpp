@@ -152,13 +152,13 @@ std::uint64_t scheduler::task_limit() const {
                                    : unlimited;
 }
 
-/// See needs_turns(). A fetched task was taken for a slot, so it has had its turn.
+/// See needs_turns(). A task has had its turn if it was fetched, or has started and come again.
 bool scheduler::needs_turn(std::size_t queue) const {
     const queue_state& of = queues_[queue];
     if (of.waiting.empty() || !needs_turns(options_, of.access) || drain_.is_on || !is_connected_)
         return false;
     const std::optional<claim>& by = tasks_.at(of.waiting.front()).claim;
-    return by && by->from.consumer &&
+    return by && by->from.consumer && by->delivery == of.waiting.front() &&
            (!std::holds_alternative<fetching>(of.access) ||
             of.waiting.size() + of.delayed_count == 1);
 }

@@ -131,6 +131,8 @@ class worker {
     }
     void on_unsubscribed(std::size_t number);
     void on_overdue(const task_channel& on);
+    void check_fetch_channels();
+    void on_taken_back(const task_channel& on);
     void on_deleted(const task_channel& on);
     void reopen_later(std::size_t queue);
 
@@ -186,6 +188,7 @@ class worker {
     conduct judge_;
     scheduling_rules rules_;
     std::map<std::size_t, consumer> consumers_;
+    std::vector<task_channel> unnoticed_timeouts_;
     std::vector<task_channel> fetch_channels_; ///< by queue
     std::map<task_number, taken_task> taken_;
     std::map<std::size_t, active_run> runs_;           ///< by slot

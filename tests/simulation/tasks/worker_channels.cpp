@@ -1,6 +1,7 @@
 // How the worker takes tasks: its consumers, polls and fetches.
 #include <simulation/tasks/worker.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -27,6 +28,7 @@ void worker::on_open() {
 void worker::on_lost() {
     if (is_lost_)
         return;
+    unnoticed_timeouts_.clear();
     judge_.on_loss({});
     rules_.on_claims_lost({});
     scheduler_.on_disconnected(self_.now());
@@ -107,7 +109,7 @@ void worker::on_unsubscribed(std::size_t number) {
 }
 
 /// The broker has closed the channel, and delivers its tasks again. Only a consumer is told that
-/// at once; on other channels the worker may not notice before an acknowledgement fails.
+/// at once; on other channels the worker may not notice before its next poll.
 void worker::on_overdue(const task_channel& on) {
     on.over->forget_channel(on.session);
     task_channel& current = on.from.consumer ? consumers_.at(*on.from.consumer).channel
@@ -116,7 +118,20 @@ void worker::on_overdue(const task_channel& on) {
         return;
     current.session = 0;
     if (!on.from.consumer && all_.roll.chance(50))
-        return;
+        return unnoticed_timeouts_.push_back(on);
+    on_taken_back(on);
+}
+
+/// As the real driver does after each poll.
+void worker::check_fetch_channels() {
+    for (const task_channel& closed : std::exchange(unnoticed_timeouts_, {})) {
+        const auto is_lost = [&](const auto& each) { return each.second.by.from == closed.from; };
+        if (std::ranges::any_of(taken_, is_lost))
+            on_taken_back(closed);
+    }
+}
+
+void worker::on_taken_back(const task_channel& on) {
     judge_.on_loss(on.from);
     rules_.on_claims_lost(on.from);
     end_judge_.on_taken_back();
@@ -157,6 +172,7 @@ void worker::execute(const action::poll& what) {
     const auto counts = std::make_shared<tools::queue_counts>();
     input_.call([&host = host_, counts, what] { *counts = host.count(what.queue); },
                 [=, this](bool is_answered) {
+                    check_fetch_channels();
                     --request_count_;
                     rules_.on_poll_answered(what.queue, counts->ready);
                     scheduler_.on_polled(what.queue,
