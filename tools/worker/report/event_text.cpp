@@ -32,24 +32,8 @@ std::string about_task(const scheduling::task_event& what) {
     return what.task_id.empty() ? what.error : fmt::format("task {}: {}", what.task_id, what.error);
 }
 
-event_line describe_failure(const scheduling::task_event& what, const event_context& where) {
-    const std::string problem = fmt::format("task {} failed: {}", what.task_id, what.error);
-    switch (what.kind) {
-    case kind::retried:
-        return {event_level::warning, fmt::format("{}; attempt {} in {}", problem, what.count,
-                                                  format_duration(what.time))};
-    case kind::kept:
-        return {event_level::error, fmt::format("{}; moved to {}", problem, where.failed_queue)};
-    case kind::batch_failed:
-        return {event_level::warning,
-                fmt::format("a batch of {} tasks failed: {}; running them one by one", what.count,
-                            what.error)};
-    case kind::dropped:
-        return {event_level::error, problem + "; dropped"};
-    default:
-        return {event_level::warning,
-                problem + "; it could not be moved to another queue, so it is requeued"};
-    }
+std::string about_failure(const scheduling::task_event& what) {
+    return fmt::format("task {} failed: {}", what.task_id, what.error);
 }
 
 event_line describe_long_run(const scheduling::task_event& what, const event_context& where) {
@@ -63,58 +47,10 @@ event_line describe_long_run(const scheduling::task_event& what, const event_con
                              "lease queue to hold it")};
 }
 
-event_line describe_lease(const scheduling::task_event& what) {
-    switch (what.kind) {
-    case kind::lease_held:
-        return {event_level::detail, fmt::format("a long task is held in '{}'", what.lease_queue)};
-    case kind::lease_sole:
-        return {event_level::detail, fmt::format("only '{}' has the task now", what.lease_queue)};
-    case kind::lease_doubtful:
-        return {event_level::detail,
-                fmt::format("the broker may deliver the task in '{}' again", what.lease_queue)};
-    case kind::lease_lost:
-        return {event_level::warning,
-                fmt::format("task {}: the worker could not renew its lease in time; the broker "
-                            "delivers the task again",
-                            what.task_id)};
-    default:
-        return {event_level::warning,
-                fmt::format("cannot delete queue '{}': {}", what.lease_queue, what.error)};
-    }
-}
-
-/// Deliveries that come again, or will.
-event_line describe_return(const scheduling::task_event& what) {
-    switch (what.kind) {
-    case kind::runs_lost:
-        return {event_level::detail,
-                fmt::format("{}: {} of its attempts were interrupted",
-                            what.task_id.empty() ? "a task" : "task " + what.task_id, what.count)};
-    case kind::known_as_done:
-        return {event_level::detail,
-                fmt::format("task {}: redelivered, but already done", what.task_id)};
-    case kind::runs_already:
-        return {event_level::detail,
-                fmt::format("task {}: redelivered while it is running", what.task_id)};
-    case kind::acknowledged_later:
-        return {event_level::detail,
-                fmt::format("task {} is done; it will be acknowledged when it is redelivered",
-                            what.task_id)};
-    case kind::runs_again:
-        return {
-            event_level::warning,
-            fmt::format("task {} is done, but its channel has closed, so it will be redelivered",
-                        what.task_id)};
-    default:
-        return {event_level::warning,
-                fmt::format("task {} {}; its queue was deleted while it ran", what.task_id,
-                            what.count > 0 ? "has ended" : "was terminated")};
-    }
-}
-
 } // namespace
 
 event_line describe(const scheduling::task_event& what, const event_context& where) {
+    using enum event_level;
     switch (what.kind) {
     case kind::over:
     case kind::printed:
@@ -122,67 +58,93 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
     case kind::command_unusable: // the worker ends, and says why
         return {};
     case kind::begun:
-        return {event_level::detail,
-                fmt::format("task {}: attempt {}", what.task_id, what.attempt)};
+        return {detail, fmt::format("task {}: attempt {}", what.task_id, what.attempt)};
     case kind::noticed:
-        return {event_level::warning, about_task(what)};
+        return {warning, about_task(what)};
     case kind::taken_back:
-        return {event_level::error, about_task(what)};
+        return {error, about_task(what)};
     case kind::not_started:
-        return {event_level::warning, fmt::format("task {}: {}; trying again in {}", what.task_id,
-                                                  what.error, format_duration(what.time))};
+        return {warning, fmt::format("task {}: {}; trying again in {}", what.task_id, what.error,
+                                     format_duration(what.time))};
     case kind::ended_with_worker:
-        return {event_level::info,
+        return {info,
                 fmt::format(
                     "task {}: {}, which also stopped the worker; returning the task to the queue",
                     what.task_id, what.error)};
     case kind::result_not_sent:
         return {
-            event_level::warning,
+            warning,
             fmt::format("task {}: the broker has not confirmed its result, so the task is requeued",
                         what.task_id)};
     case kind::stop_asked:
-        return {event_level::info, fmt::format("stopping: task {} {}", what.task_id, what.error)};
+        return {info, fmt::format("stopping: task {} {}", what.task_id, what.error)};
     case kind::delayed:
-        return {event_level::detail, fmt::format("task {} is not due; it waits for {}",
-                                                 what.task_id, format_duration(what.time))};
+        return {detail, fmt::format("task {} is not due; it waits for {}", what.task_id,
+                                    format_duration(what.time))};
     case kind::retried:
+        return {warning, fmt::format("{}; attempt {} in {}", about_failure(what), what.count,
+                                     format_duration(what.time))};
     case kind::kept:
-    case kind::dropped:
+        return {error, fmt::format("{}; moved to {}", about_failure(what), where.failed_queue)};
     case kind::batch_failed:
+        return {warning, fmt::format("a batch of {} tasks failed: {}; running them one by one",
+                                     what.count, what.error)};
+    case kind::dropped:
+        return {error, about_failure(what) + "; dropped"};
     case kind::not_kept:
-        return describe_failure(what, where);
+        return {warning, about_failure(what) +
+                             "; it could not be moved to another queue, so it is requeued"};
     case kind::runs_lost:
+        return {detail,
+                fmt::format("{}: {} of its attempts were interrupted",
+                            what.task_id.empty() ? "a task" : "task " + what.task_id, what.count)};
     case kind::known_as_done:
+        return {detail, fmt::format("task {}: redelivered, but already done", what.task_id)};
     case kind::runs_already:
+        return {detail, fmt::format("task {}: redelivered while it is running", what.task_id)};
     case kind::acknowledged_later:
+        return {detail,
+                fmt::format("task {} is done; it will be acknowledged when it is redelivered",
+                            what.task_id)};
     case kind::runs_again:
+        return {
+            warning,
+            fmt::format("task {} is done, but its channel has closed, so it will be redelivered",
+                        what.task_id)};
     case kind::queue_deleted:
-        return describe_return(what);
+        return {warning, fmt::format("task {} {}; its queue was deleted while it ran", what.task_id,
+                                     what.count > 0 ? "has ended" : "was terminated")};
     case kind::killed_on_loss:
-        return {event_level::info,
-                fmt::format("terminating task {} because of --on-lost kill", what.task_id)};
+        return {info, fmt::format("terminating task {} because of --on-lost kill", what.task_id)};
     case kind::killed_unrecognizable:
-        return {event_level::warning, fmt::format("terminating task {}: it has no message id, so "
-                                                  "its redelivery could not be recognized",
-                                                  what.task_id)};
+        return {warning, fmt::format("terminating task {}: it has no message id, so "
+                                     "its redelivery could not be recognized",
+                                     what.task_id)};
     case kind::overdue:
     case kind::leased:
         return describe_long_run(what, where);
     case kind::lease_held:
+        return {detail, fmt::format("a long task is held in '{}'", what.lease_queue)};
     case kind::lease_sole:
+        return {detail, fmt::format("only '{}' has the task now", what.lease_queue)};
     case kind::lease_doubtful:
+        return {detail,
+                fmt::format("the broker may deliver the task in '{}' again", what.lease_queue)};
     case kind::lease_lost:
+        return {warning,
+                fmt::format("task {}: the worker could not renew its lease in time; the broker "
+                            "delivers the task again",
+                            what.task_id)};
     case kind::lease_left:
-        return describe_lease(what);
+        return {warning, fmt::format("cannot delete queue '{}': {}", what.lease_queue, what.error)};
     case kind::breaker_opened:
-        return {event_level::warning,
+        return {warning,
                 fmt::format("{} failures in a row: the circuit breaker is open; trying one task{} "
                             "at a time, with pauses, until one succeeds",
                             what.count, from_queue(where))};
     case kind::breaker_closed:
         return {
-            event_level::info,
+            info,
             fmt::format("a task has succeeded: the circuit breaker is closed; taking tasks{} again",
                         from_queue(where))};
     }

@@ -34,11 +34,9 @@ bool is_about_commands(scheduling::event_kind which) {
 monitor::monitor(const service_context& context, const queue_sampler& samples,
                  const std::deque<shared_limit>& limits)
     : service(context.executor),
+      context_(context),
       options_(context.options),
       say_(context.log),
-      driver_(context.intake),
-      connection_(context.outages),
-      control_(context.over.control()),
       samples_(samples),
       limits_(limits),
       counts_(clock::now()),
@@ -99,10 +97,6 @@ void monitor::on_event(const scheduling::task_event& what) {
         stuck_since_.reset();
     if (what.kind == scheduling::event_kind::over)
         counts_.add(what.end, clock::now());
-    log(what);
-}
-
-void monitor::log(const scheduling::task_event& what) {
     const queue_choice& queue = options_.queues[what.queue.value_or(0)];
     if (options_.runner() == runner_kind::print && is_about_commands(what.kind))
         return;
@@ -135,17 +129,16 @@ void monitor::say(const event_line& line, const std::string& remedy) {
 
 std::string monitor::status(std::size_t width) {
     worker_status now{.ok = counts_.done(),
+                      .retried = counts_.retried(),
                       .next_retry_in = counts_.next_retry_in(clock::now()),
                       .failed = counts_.failed(),
-                      .busy = std::min(driver_.tasks().busy_count(), slot_count()),
+                      .busy = std::min(context_.tasks.busy_count(), slot_count()),
                       .slots = slot_count(),
                       .rate_per_s = counts_.rate_per_s(clock::now()),
                       .paused =
-                          driver_.tasks().is_any_breaker_open() || driver_.tasks().is_any_paused(),
-                      .is_connected = connection_.is_connected()};
-    if (counts_.retried() > 0)
-        now.retried = counts_.retried();
-    for (const work_queue& each : driver_.queues())
+                          context_.tasks.is_any_breaker_open() || context_.tasks.is_any_paused(),
+                      .is_connected = context_.outages.is_connected()};
+    for (const work_queue& each : context_.queues)
         if (const auto count = samples_.ready(each.number))
             now.ready = now.ready.value_or(0) + *count;
     return render(now, width);
@@ -167,7 +160,7 @@ void monitor::summarize(std::uint64_t written) {
     worker_summary summary = counts_.summarize(now, options_.jobs);
     if (options_.queues.size() == 1 && options_.retries.at_end == scheduling::failure_action::keep)
         summary.failed_queue = options_.queues.front().failed;
-    if (driver_.tasks().is_any_breaker_open())
+    if (context_.tasks.is_any_breaker_open())
         say_.warning(fmt::format(
             "exiting while every task{} is failing; fix the cause before you restart the worker",
             options_.queues.size() > 1 ? " of a queue" : ""));
@@ -178,7 +171,7 @@ void monitor::summarize(std::uint64_t written) {
 
 asio::awaitable<void> monitor::run() {
     while ((server_ || manager_) && !is_stopped()) {
-        if (!driver_.tasks().is_stuck())
+        if (!context_.tasks.is_stuck())
             stuck_since_.reset();
         else if (!stuck_since_)
             stuck_since_ = clock::now();
@@ -188,36 +181,36 @@ asio::awaitable<void> monitor::run() {
 
 bool monitor::is_stuck() const {
     return stuck_since_ && clock::now() - *stuck_since_ >= stuck_time_max &&
-           driver_.tasks().is_stuck();
+           context_.tasks.is_stuck();
 }
 
 std::string monitor::why_not_live() const {
-    return connection_.is_connected() ? "" : "no connection to the broker";
+    return context_.outages.is_connected() ? "" : "no connection to the broker";
 }
 
 std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
-    if (!connection_.is_connected())
+    if (!context_.outages.is_connected())
         return why_not_live();
-    if (driver_.tasks().is_draining())
+    if (context_.tasks.is_draining())
         return "shutting down: it takes no more tasks";
-    if (is_failing_to_start(driver_.task_runner()))
+    if (is_failing_to_start(context_.intake.task_runner()))
         return "the handler cannot start; see the log";
     if (is_stuck())
-        return control_.is_blocked()
+        return context_.over.control().is_blocked()
                    ? "all slots are stuck: the broker has a memory or disk alarm"
                    : "all slots are stuck: their tasks cannot be started or moved to "
                      "another queue; see the log";
     for (std::size_t queue = 0; queue < options_.queues.size(); ++queue) {
-        if (const auto& loss = driver_.queues()[queue].loss)
+        if (const auto& loss = context_.queues[queue].loss)
             return loss->problem;
         const std::string& name = options_.queues[queue].name;
         const std::string problem =
-            connection_.awaits_queue(name) ? "is unavailable" : samples_.problem(queue);
+            context_.outages.awaits_queue(name) ? "is unavailable" : samples_.problem(queue);
         if (!problem.empty())
             return fmt::format("queue '{}' {}", name, problem);
     }
-    if (!connection_.binding_problem().empty())
-        return connection_.binding_problem();
+    if (!context_.outages.binding_problem().empty())
+        return context_.outages.binding_problem();
     for (const shared_limit& each : limits_)
         if (!each.problem().empty())
             return each.problem();
@@ -226,11 +219,11 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     for (std::size_t queue = 0; queue < options_.queues.size(); ++queue) {
         if (only_for.value_or(queue) != queue)
             continue;
-        if (driver_.tasks().is_paused(queue))
+        if (context_.tasks.is_paused(queue))
             return fmt::format("queue '{}' is paused", options_.queues[queue].name);
-        if (const std::string& problem = driver_.queues()[queue].pause_problem; !problem.empty())
+        if (const std::string& problem = context_.queues[queue].pause_problem; !problem.empty())
             return problem;
-        if (driver_.tasks().is_breaker_open(queue)) {
+        if (context_.tasks.is_breaker_open(queue)) {
             return options_.queues.size() == 1
                        ? "paused: every task fails"
                        : fmt::format("paused: every task of queue '{}' fails",
@@ -249,12 +242,12 @@ health::response monitor::respond(const health::request& asked) const {
     if (path != "/metrics")
         return {404, "not found; use /live, /ready or /metrics\n"};
     const auto now = clock::now();
-    health::gauges state{.running = std::min(driver_.tasks().busy_count(), slot_count()),
+    health::gauges state{.running = std::min(context_.tasks.busy_count(), slot_count()),
                          .slots = slot_count(),
-                         .oldest_running = now - std::min(now, driver_.tasks().oldest_start()),
-                         .is_connected = connection_.is_connected(),
+                         .oldest_running = now - std::min(now, context_.tasks.oldest_start()),
+                         .is_connected = context_.outages.is_connected(),
                          .is_ready = why_not_ready().empty()};
-    for (const work_queue& each : driver_.queues())
+    for (const work_queue& each : context_.queues)
         state.ready_tasks.push_back(state.is_connected ? samples_.ready(each.number)
                                                        : std::nullopt);
     if (!limits_.empty())
@@ -264,20 +257,20 @@ health::response monitor::respond(const health::request& asked) const {
 
 worker_report monitor::report_on(std::size_t queue) const {
     using scheduling::task_outcome;
-    const work_queue& of = driver_.queues()[queue];
+    const work_queue& of = context_.queues[queue];
     worker_report result{.host = host_name(),
                          .pid = static_cast<std::uint64_t>(::getpid()),
                          .version = version_number(),
                          .slots = slot_count(),
-                         .busy = std::min(driver_.tasks().busy_count(), slot_count()),
+                         .busy = std::min(context_.tasks.busy_count(), slot_count()),
                          .not_ready = why_not_ready(queue),
-                         .consumers = driver_.consumer_count(queue) +
-                                      driver_.lingering_consumer_count(queue),
+                         .consumers = context_.intake.consumer_count(queue) +
+                                      context_.intake.lingering_consumer_count(queue),
                          .done = metrics_.count_of(queue, task_outcome::done),
                          .retried = metrics_.count_of(queue, task_outcome::retried),
                          .failed = metrics_.count_of(queue, task_outcome::failed),
-                         .is_paused = driver_.tasks().is_paused(queue),
-                         .is_queue_unavailable = of.loss || connection_.awaits_queue(of.name),
+                         .is_paused = context_.tasks.is_paused(queue),
+                         .is_queue_unavailable = of.loss || context_.outages.awaits_queue(of.name),
                          .retry_delays = options_.retries.delays.times,
                          .failed_queue = of.failed,
                          .lease_queues = of.leases.queues()};
@@ -285,7 +278,7 @@ worker_report monitor::report_on(std::size_t queue) const {
         if (result.waiting_for.empty() && each.is_reached())
             result.waiting_for = each.setting();
     const auto now = clock::now();
-    for (const auto& [number, each] : driver_.tasks().held_tasks()) {
+    for (const auto& [number, each] : context_.tasks.held_tasks()) {
         if (each.queue() != queue)
             continue;
         ++(each.is_in_progress() ? result.running : result.prefetched);
@@ -301,10 +294,10 @@ void monitor::report() {
     if (!manager_ || is_closed_)
         return;
     const std::string problem = why_not_ready();
-    if (connection_.is_in_outage())
+    if (context_.outages.is_in_outage())
         manager_.on_outage();
     manager_.report(phase_, problem.empty() ? status(plain_width) : problem,
-                    driver_.tasks().has_tasks_in_progress());
+                    context_.tasks.has_tasks_in_progress());
     next_report_.expires_after(manager_.interval());
     next_report_.async_wait([this](std::error_code replaced) {
         if (!replaced)

@@ -52,7 +52,6 @@ class monitor : public service {
     void summarize(std::uint64_t written);
 
   private:
-    void log(const scheduling::task_event& what);
     bool is_stuck() const;
     std::string status(std::size_t width);
     std::size_t slot_count() const { return options_.runs_commands() ? options_.jobs : 1; }
@@ -63,11 +62,9 @@ class monitor : public service {
     health::response respond(const health::request& asked) const;
     void report();
 
+    const service_context& context_;
     const worker_options& options_;
     reporter& say_;
-    const driver& driver_;
-    const connection_watch& connection_;
-    const carrier& control_;
     const queue_sampler& samples_;
     const std::deque<shared_limit>& limits_;
     statistics counts_;

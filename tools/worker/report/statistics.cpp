@@ -8,18 +8,18 @@ void statistics::add(const scheduling::task_end& end, clock::time_point now) {
     using scheduling::task_outcome;
     switch (end.outcome) {
     case task_outcome::done:
-        ++done_;
+        ++counts_.ok;
         break;
     case task_outcome::retried:
-        ++retried_;
+        counts_.retried = counts_.retried.value_or(0) + 1;
         due_.insert(std::chrono::ceil<std::chrono::seconds>(now + end.retry_in));
         break;
     case task_outcome::failed:
-        ++failed_;
+        ++counts_.failed;
         break;
     case task_outcome::handed_back:
     case task_outcome::redelivered:
-        ++returned_;
+        counts_.returned = counts_.returned.value_or(0) + 1;
         return;
     case task_outcome::deleted:
         return;
@@ -41,13 +41,8 @@ std::chrono::milliseconds statistics::elapsed(clock::time_point now) const {
 }
 
 worker_summary statistics::summarize(clock::time_point now, std::size_t slots) {
-    worker_summary summary;
-    summary.ok = done_;
-    if (retried_ > 0)
-        summary.retried = retried_;
+    worker_summary summary = counts_;
     summary.next_retry_in = next_retry_in(now);
-    summary.failed = failed_;
-    summary.returned = returned_;
     summary.elapsed = elapsed(now);
     const double slots_ms =
         static_cast<double>(std::max<std::int64_t>(summary.elapsed.count(), 1)) *

@@ -22,9 +22,9 @@ class statistics {
 
     void add(const scheduling::task_end& end, clock::time_point now);
 
-    std::uint64_t done() const { return done_; }
-    std::uint64_t retried() const { return retried_; }
-    std::uint64_t failed() const { return failed_; }
+    std::uint64_t done() const { return counts_.ok; }
+    std::optional<std::uint64_t> retried() const { return counts_.retried; }
+    std::uint64_t failed() const { return counts_.failed; }
     /// Until the first of the tasks that failed here is due again.
     std::optional<std::chrono::milliseconds> next_retry_in(clock::time_point now);
     double rate_per_s(clock::time_point now) { return rate_.rate_per_s(now); }
@@ -33,10 +33,7 @@ class statistics {
 
   private:
     clock::time_point began_at_;
-    std::uint64_t done_ = 0;
-    std::uint64_t retried_ = 0;
-    std::uint64_t failed_ = 0;
-    std::uint64_t returned_ = 0; // requeued: they were not finished here
+    worker_summary counts_{.returned = 0};
     /// When tasks are tried again, in whole seconds: no more than the longest delay has.
     std::set<std::chrono::time_point<clock, std::chrono::seconds>> due_;
     std::chrono::milliseconds busy_{0};
