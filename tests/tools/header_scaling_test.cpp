@@ -49,7 +49,7 @@ void check_linear(const std::function<void(const delivery&)>& work) {
 
 TEST_CASE("a command's metadata and variables are linear in the headers") {
     check_linear([](const delivery& task) {
-        const task_info info = describe_task(task, {}, "id");
+        const task_info info = describe_task(task, "id");
         CHECK(metadata_json(info).size() > task_environment(info).size());
     });
 }

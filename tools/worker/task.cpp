@@ -9,15 +9,6 @@
 
 namespace taskwire::tools::worker {
 
-namespace {
-
-template <typename Text>
-std::optional<std::string> owned_text(const std::optional<Text>& text) {
-    return text ? std::optional<std::string>(std::string(*text)) : std::nullopt;
-}
-
-} // namespace
-
 scheduling::task_identity identify(const delivery& task) {
     const auto properties = task.properties();
     const std::hash<std::string_view> hash;
@@ -46,29 +37,25 @@ scheduling::task_facts facts_of(const delivery& task, const std::string& id,
     return result;
 }
 
-task_info describe_task(const delivery& from, const task_place& where, const std::string& id) {
+task_info describe_task(const delivery& from, const std::string& id) {
     const auto properties = from.properties();
     task_info task;
     task.id = message_id_of(properties).value_or(id);
     task.attempt = attempt_of(properties);
-    task.max_attempts = where.max_attempts;
     task.redelivered = is_redelivered(from);
-    task.previous_error = owned_text(previous_error_of(from));
-    task.queue = where.queue;
+    task.previous_error = previous_error_of(from);
     task_origin origin = origin_of(from);
     task.exchange = std::move(origin.exchange);
     task.routing_key = std::move(origin.routing_key);
     task.body_size = from.body().size();
-    task.slot = where.slot;
-    task.timeout = where.timeout;
-    task.type = owned_text(properties.type);
-    task.content_type = owned_text(properties.content_type);
-    task.content_encoding = owned_text(properties.content_encoding);
-    task.correlation_id = owned_text(properties.correlation_id);
-    task.reply_to = owned_text(properties.reply_to);
-    task.expiration = owned_text(properties.expiration);
-    task.user_id = owned_text(properties.user_id);
-    task.app_id = owned_text(properties.app_id);
+    task.type = properties.type;
+    task.content_type = properties.content_type;
+    task.content_encoding = properties.content_encoding;
+    task.correlation_id = properties.correlation_id;
+    task.reply_to = properties.reply_to;
+    task.expiration = properties.expiration;
+    task.user_id = properties.user_id;
+    task.app_id = properties.app_id;
     task.priority = properties.priority;
     task.delivery_mode = properties.delivery_mode;
     task.timestamp_s = properties.timestamp;

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include <optional>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -207,7 +206,6 @@ asio::awaitable<bool> copy_publisher::declare_once(target where) {
 /// administrator may have declared the rungs of a user who may not: publishing will tell.
 asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseconds time) {
     const std::string queue = retry_queue_name(queues_.work, time);
-    std::optional<advice> refusal;
     try {
         std::string difference = co_await declare(by_, plan_retry_queue(queues_.work, time));
         refused_.erase(queue);
@@ -216,13 +214,13 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
         const bool is_forbidden = fault.code() == reply_code::access_refused;
         if (!is_forbidden && fault.code() != reply_code::precondition_failed)
             throw;
-        refusal = advise(fault, context(is_forbidden ? queue : queues_.work));
+        advice refusal = advise(fault, context(is_forbidden ? queue : queues_.work));
         if (is_forbidden)
-            refusal->remedy =
+            refusal.remedy =
                 fmt::format("an administrator can declare it: see taskwire topology --print ctl {}",
                             shell_operands({queues_.work}));
+        refused_.insert_or_assign(queue, refusal);
     }
-    refused_.insert_or_assign(queue, *refusal);
     co_return std::string{};
 }
 

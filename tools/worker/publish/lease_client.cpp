@@ -16,7 +16,6 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
                       std::string id) {
     using operation = scheduling::action::lease_operation;
     scheduling::lease_answer answer;
-    std::string problem;
     try {
         switch (step.operation) {
         case operation::declare:
@@ -36,17 +35,16 @@ lease_client::execute(scheduling::action::lease step, std::shared_ptr<const deli
             }
             break;
         }
-        co_return answer;
     } catch (const error& fault) {
-        problem = fault.what();
+        const std::string problem = fault.what();
         if (fault.code() == reply_code::access_refused) {
             say_.warning_once("cannot create a lease queue for a long task, so its attempt will be "
                               "interrupted: " +
                               problem);
         }
+        answer.has_failed = true;
+        tell(answer.queue.empty() ? step.queue : answer.queue, problem);
     }
-    answer.has_failed = true;
-    tell(answer.queue.empty() ? step.queue : answer.queue, problem);
     co_return answer;
 }
 

@@ -68,8 +68,9 @@ void command_output::part::take(output_stream which, std::string_view bytes) {
 void command_output::part::feed(output_stream which, std::string_view bytes) {
     if (bytes.empty())
         return;
-    merged_stream& to = all_.of(which);
-    const auto& from = which == output_stream::standard_output ? out_ : err_;
+    const bool is_stdout = which == output_stream::standard_output;
+    merged_stream& to = is_stdout ? all_.merged_out_ : all_.merged_err_;
+    const auto& from = is_stdout ? out_ : err_;
     to.lines.feed(from, bytes);
     all_.watch(to, to.lines.is_long(from));
 }

@@ -76,9 +76,6 @@ class command_output {
         bool is_watched = false;
     };
 
-    merged_stream& of(output_stream which) {
-        return which == output_stream::standard_output ? merged_out_ : merged_err_;
-    }
     void watch(merged_stream& what, bool has_moved);
 
     output& out_;

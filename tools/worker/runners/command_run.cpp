@@ -7,7 +7,6 @@
 #include <worker/runners/substitution.hpp>
 #include <worker/runners/task_environment.hpp>
 #include <worker/runners/verdict.hpp>
-#include <worker/task.hpp>
 
 #include <fmt/format.h>
 
@@ -22,12 +21,12 @@ namespace taskwire::tools::worker {
 
 task_info command_run::info_of(const held_delivery& task, const run_request& request) const {
     const worker_options& options = context_.options;
-    task_place place{.queue = options.queues[task.from.queue].name,
-                     .slot = request.slot + 1,
-                     .max_attempts = options.retries.attempt_limit()};
+    task_info result = describe_task(*task.message, task.id);
+    result.queue = options.queues[task.from.queue].name;
+    result.slot = request.slot + 1;
+    result.max_attempts = options.retries.attempt_limit();
     if (options.timeout.count() > 0)
-        place.timeout = options.timeout;
-    task_info result = describe_task(*task.message, place, task.id);
+        result.timeout = options.timeout;
     result.redelivered = request.is_again;
     return result;
 }

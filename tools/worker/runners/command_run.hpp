@@ -6,7 +6,7 @@
 #include <worker/runners/runner.hpp>
 #include <worker/runners/task_fields.hpp>
 #include <worker/runners/task_output.hpp>
-#include <worker/task_info.hpp>
+#include <worker/task.hpp>
 
 #include <taskwire/message.hpp>
 

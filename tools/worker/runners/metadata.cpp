@@ -9,11 +9,6 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-template <typename Value>
-json or_null(const std::optional<Value>& value) {
-    return value ? json(*value) : json(nullptr);
-}
-
 json properties_of(const task_info& task) {
     json properties = json::object();
     const auto add = [&properties](std::string_view name, const auto& value) {
@@ -51,7 +46,7 @@ std::string metadata_json(const task_info& task) {
     json object = json::object();
     object["id"] = task.id;
     object["attempt"] = task.attempt;
-    object["max_attempts"] = or_null(task.max_attempts);
+    object["max_attempts"] = task.max_attempts ? json(*task.max_attempts) : json(nullptr);
     object["last_attempt"] = task.is_last_attempt();
     object["redelivered"] = task.redelivered;
     object["queue"] = task.queue;

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <process/body_file.hpp>
-#include <worker/task_info.hpp>
+#include <worker/task.hpp>
 
 #include <cstddef>
 #include <string>

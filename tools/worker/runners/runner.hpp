@@ -64,15 +64,4 @@ concept runner = requires(Runner each, const run_request& request, const deliver
     each.kill();
 };
 
-/// A runner that keeps resources, such as processes, between its runs.
-template <class Runner>
-concept long_lived_runner = requires(Runner each, bool is_hurried, std::function<void()> done) {
-    /// The worker starts to take tasks.
-    each.open();
-    /// Only the tasks that the worker holds can still run.
-    each.drain();
-    /// No run is left. Calls `done`, perhaps at once. It may be called again, to hurry.
-    each.close(is_hurried, done);
-};
-
 } // namespace taskwire::tools::worker

@@ -28,15 +28,13 @@ inline bool is_failing_to_start(const any_runner& which) {
     return handlers != nullptr && handlers->is_failing_to_start();
 }
 
-/// Calls `use` if the runner is long-lived, and returns true then.
+/// Calls `use` if the runner keeps processes between its runs, and returns true then.
 template <class Function>
 bool if_long_lived(any_runner& which, Function use) {
-    const auto visitor = [&use]<class Runner>(Runner& each) {
-        if constexpr (long_lived_runner<Runner>)
-            use(each);
-        return long_lived_runner<Runner>;
-    };
-    return std::visit(visitor, which);
+    auto* const handlers = std::get_if<stay_open_runner>(&which);
+    if (handlers != nullptr)
+        use(*handlers);
+    return handlers != nullptr;
 }
 
 } // namespace taskwire::tools::worker

@@ -25,8 +25,11 @@ class stay_open_runner {
     void terminate(std::size_t slot) { slots_[slot].terminate(); }
     void kill() const;
 
+    /// The worker starts to take tasks.
     void open();
+    /// Only the tasks that the worker holds can still run.
     void drain();
+    /// No run is left. Calls `on_closed`, perhaps at once. It may be called again, to hurry.
     void close(bool is_hurried, std::function<void()> on_closed);
     bool is_failing_to_start() const;
 

@@ -24,21 +24,14 @@ struct replacement {
     std::string_view text;
 };
 
-/// The replacement whose placeholder `text` begins with, or null.
-const replacement* find_replacement(const std::vector<replacement>& replacements,
-                                    std::string_view text) {
-    for (const replacement& candidate : replacements)
-        if (text.starts_with(candidate.placeholder))
-            return &candidate;
-    return nullptr;
-}
-
 std::string substitute_argument(std::string_view argument,
                                 const std::vector<replacement>& replacements, std::string& out) {
     out.clear();
     while (!argument.empty()) {
-        const replacement* const found = find_replacement(replacements, argument);
-        if (found == nullptr) {
+        const auto found = std::ranges::find_if(replacements, [argument](const replacement& each) {
+            return argument.starts_with(each.placeholder);
+        });
+        if (found == replacements.end()) {
             out += argument.front();
             argument.remove_prefix(1);
             continue;
@@ -92,16 +85,11 @@ std::string substitute(const std::vector<std::string>& argv, std::string_view bo
                                              {"{slot}", slot}};
     for (const auto& [placeholder, text] : values.fields)
         replacements.push_back({placeholder, text});
-    std::vector<std::string> result;
-    for (const std::string& argument : argv) {
-        if (result.empty()) {
-            result.push_back(argument);
-            continue;
-        }
-        if (std::string error = substitute_argument(argument, replacements, result.emplace_back());
-            !error.empty()) {
+    std::vector<std::string> result = argv;
+    for (std::size_t at = 1; at < argv.size(); ++at) {
+        std::string error = substitute_argument(argv[at], replacements, result[at]);
+        if (!error.empty())
             return error;
-        }
     }
     out = std::move(result);
     return {};

@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <string_view>
-#include <type_traits>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -25,13 +24,9 @@ constexpr std::string_view header_prefix = "TASK_H_";
 
 /// No two headers share it, and variable_name() never makes a lower-case x.
 std::string hex_variable(std::string_view header) {
-    constexpr std::string_view digits = "0123456789abcdef";
     std::string name = fmt::format("{}0x", header_prefix);
-    for (const char c : header) {
-        const std::size_t byte = static_cast<unsigned char>(c);
-        name += digits[byte / 16];
-        name += digits[byte % 16];
-    }
+    for (const char c : header)
+        name += fmt::format("{:02x}", static_cast<unsigned char>(c));
     return name;
 }
 
@@ -60,11 +55,7 @@ class variable_list {
         if (value.find('\0') == std::string_view::npos)
             variables_.push_back(fmt::format("{}={}", name, value));
     }
-    template <typename Number>
-        requires std::is_integral_v<Number>
-    void add(std::string_view name, Number value) {
-        add(name, std::string_view(std::to_string(value)));
-    }
+    void add(std::string_view name, std::uint64_t value) { add(name, std::to_string(value)); }
     template <typename Value>
     void add_if(std::string_view name, const std::optional<Value>& value) {
         if (value)

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <worker/task_info.hpp>
+#include <worker/task.hpp>
 
 #include <functional>
 #include <string>
