@@ -111,6 +111,19 @@ class DryRun(unittest.TestCase):
             self.assertTrue(select.select([process.stdout], [], [], 60)[0])
             self.assertEqual(process.communicate(b"4\n", 60)[0], b'{"a":"1","b":"2"}\n{"a":"3","b":"4"}\n')
 
+    def test_rows_that_are_held_at_a_pause_are_reported(self):
+        with subprocess.Popen([TASKWIRE, "producer", "-q", "--dry-run", "--csv"], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as process:
+            process.stdin.write(b"name\nLee, Ann\n")
+            self.assertTrue(select.select([process.stderr], [], [], 60)[0])
+            tasks, messages = process.communicate(b"Bo\nCy\n", 60)
+            self.assertEqual((tasks.count(b'{"name"'), messages.count(b"paused after line 2")), (3, 1))
+
+    def test_no_header_line_is_advised_below_unsent_rows(self):
+        messages = dry_run(b"a,b\nbad\n1,2\nb,a\n3,4\n", "--csv", "--stop-on-error", expect=65)[1]
+        self.assertIn("publish the unsent rows above", messages)
+        self.assertNotIn("--header-line", messages)
+
     def test_jsonl_points_to_records(self):
         for data in (b'{"id": 1, "path": "a"}', b'{"id": 1}', b'[{"a": 1}]', b'{\n"a": 1\n}'):
             self.assertIn("use --records instead of --jsonl", dry_run(data, "--jsonl", expect=65)[1])

@@ -119,7 +119,9 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
          "line 1: columns 1 and 3 have the same name, 'a'; name all columns with --columns"},
         {"a,b\n0,x,y\n1,z,w\n", "line 1: the header has fewer cells than most rows; name all"},
         {"a,b,\n1,2,\n1,2,3,\n1,2,\n", "3: the row has a value in column 3, which has no name"},
-        {"a,\nx,y\nz,w\n", "give --header-line with the line number of the header"},
+        {"a,\nx,y\nz,w\n", "give --header-line N with the line number of the header"},
+        {"name,\nann,x\n", "this line has only one name"},
+        {"Staff list,,May\n,,\nname,city,age\nBob,Oslo,3\n", "a title, give --header-line 3,"},
         {"name\nSmith, Ann\nLee, Bo\n", "even if there is only one column"},
         {"a,b\n\"x\ny\",2\n3\n", "4: the row has only 1 of 2 cells; give --ragged"},
         {"a,b\n1,2\n1,2,3\n1,2\n", "3: the row has a value in column 3, which has no name"},
@@ -149,7 +151,8 @@ TEST_CASE("doubt about line 1 gives a warning, and --header-line settles it") {
         const std::string text = title + "name,mail\nAnn,a@x\nBo,b@x\n";
         CAPTURE(text);
         CHECK(read_csv(text).tasks.starts_with('{'));
-        CHECK(read_csv(text).warnings.ends_with("give --header-line\n"));
+        CHECK(read_csv(text).warnings.ends_with(
+            "give --header-line N; --header-line 1 confirms the header\n"));
         const auto line = static_cast<std::uint64_t>(std::ranges::count(title, '\n')) + 1;
         CHECK(read_csv(text, {.header_line = line}).tasks.starts_with(R"({"name":"Ann",)"));
     }
@@ -227,7 +230,7 @@ TEST_CASE("advice has a line number only if the table starts there") {
         comments += "# a note\n";
     for (const std::string& each :
          {settings, comments + "a,b\n1,2\n", std::string("host,team\ngate,ops,x\nweb1,shop,y\n")})
-        CHECK(read_csv(each).mentions("--header-line with the line number"));
+        CHECK(read_csv(each).mentions("--header-line N with the line number"));
 }
 
 TEST_CASE("a header that looks like data, or has no rows, is reported") {
@@ -239,7 +242,8 @@ TEST_CASE("a header that looks like data, or has no rows, is reported") {
         CHECK(read_csv(each, {.header_line = 1}).warnings.empty());
     }
     CHECK(read_csv("km/h,user.id,@type,hits@10\n1,2,a,3\n").warnings.empty());
-    CHECK(read_csv("").warnings.starts_with("the input has no header"));
+    CHECK(read_csv("").warnings.empty());
+    CHECK(read_csv("\n").warnings.starts_with("the input has no header"));
 }
 
 TEST_CASE("a repeated header is recognised by its cells") {
@@ -277,6 +281,54 @@ TEST_CASE("a pause ends the sample once there is a header and a row") {
     CHECK(batch.unparsed.empty());
     input_reader unnamed({.format = input_format::csv});
     CHECK(unnamed.read("a,b,\n1,2,x\n", more_input::paused).records.size() == 1);
+}
+
+TEST_CASE("a pause after a title or a bad row changes nothing") {
+    const std::string table = "id,name,x\n1,a,b\n2,c,d\n";
+    const std::pair<std::string, std::string> cases[] = {{"Connecting...\nConnected.\n\n", table},
+                                                         {"Account,12\nFrom,May\n\n", table},
+                                                         {"a,b\n1,2,3\n", "4,5\n6,7\n8,9\n"},
+                                                         {"a,b;c\n1,2;3\n", "4,5\n6,7\n"},
+                                                         {"name\nLee, Ann\n", "Bo\nCy\n"}};
+    for (const auto& each : cases) {
+        CAPTURE(each.first);
+        input_reader reader({.format = input_format::csv});
+        CHECK(reader.read(each.first, more_input::paused).unparsed == each.first);
+        const record_batch& batch = reader.read(each.second, more_input::none);
+        REQUIRE_FALSE(batch.fault);
+        REQUIRE_FALSE(batch.records.empty());
+        CHECK(read_csv(each.first + each.second).mentions(batch.records.back().body));
+    }
+    input_reader reader({.format = input_format::csv});
+    CHECK(reader.read("n\n1\n2\n3\n4\n5\n6\n7\n8\n9\n10\n\n", more_input::paused).records.size() ==
+          10);
+}
+
+TEST_CASE("a single column that was decided at a pause is checked against later rows") {
+    input_reader reader({.format = input_format::csv});
+    REQUIRE(reader.read("Connecting\nConnected\n", more_input::paused).records.size() == 1);
+    SUBCASE("a table stops the input") {
+        CHECK(reader.read("id,name,x\n1,a,b\n", more_input::paused).records.empty());
+        const record_batch& batch = reader.read("2,c,d\n", more_input::none);
+        CHECK(batch.fault.value_or(input_fault{}).resume_options == "--header-line 3");
+        CHECK(batch.unparsed == "id,name,x\n1,a,b\n2,c,d\n");
+        CHECK(batch.unparsed_line == 3);
+    }
+    SUBCASE("a value with a separator does not") {
+        CHECK(reader.read("Bo\n", more_input::expected).records.size() == 1);
+        CHECK(reader.read("Lee, Ann\nCy\n", more_input::paused).records.size() == 2);
+    }
+}
+
+TEST_CASE("a repeated line from above the header is reported") {
+    const read_result joined = read_csv("sep=;\na;b\n1;2\n\ufeffsep=;\r\na;b\n3;4\n");
+    CHECK(joined.tasks == read_csv("a;b\n1;2\n3;4\n").tasks);
+    CHECK(joined.warnings.starts_with("line 4 repeats the sep= line"));
+    const std::string file = "Staff,,\n,,\na,b,c\n1,2,3\n";
+    for (const csv_options& each : {csv_options{}, csv_options{.header_line = 3}})
+        CHECK(read_csv(file + file, each)
+                  .warnings.find("line 5 becomes a task, although it repeats") !=
+              std::string::npos);
 }
 
 TEST_CASE("a single column of lists is not taken for a title and a table") {
@@ -396,7 +448,8 @@ TEST_CASE("a damaged row does not decide the separator") {
 
 TEST_CASE("a comment that fits the table is not taken as the header silently") {
     const std::string text = "# exported, by hand\npath,kind\nsea,photo\n";
-    CHECK(read_csv(text).warnings.ends_with("if it is a comment, give --header-line\n"));
+    CHECK(read_csv(text).warnings.ends_with(
+        "if it is a comment, give --header-line N; --header-line 1 confirms the header\n"));
     CHECK(read_csv(text, {.header_line = 2}).mentions(R"({"path":"sea","kind":"photo"})"));
     CHECK(read_csv(text, {.header_line = 1}).warnings.empty());
     CHECK(read_csv("#,path\n1,sea\n").warnings.empty());

@@ -455,6 +455,24 @@ class ProducerTest(unittest.TestCase):
             done = producer("--csv", "--rejects", "/dev/stdout", self.queue, stdin=text)
             self.assertEqual(done.stdout.encode(), left)
 
+    def test_advice_at_a_second_csv_header_spares_the_rejects(self):
+        self.declare()
+        path = self.file_with(b"")
+        done = producer("--csv", "--rejects", path, self.queue, stdin=b"a,b\n1,2\nbad\nb,a\n3,4\n")
+        self.assertIn("with another --rejects file and --header-line 4", done.stderr)
+        done = producer("--csv", "--rejects", path, self.queue, stdin=self.content_of(path))
+        self.assertIn("move this header and the lines below it", done.stderr)
+        self.assertNotIn("--header-line", done.stderr)
+        self.assertEqual(self.content_of(path), b"a,b\nbad\nb,a\n3,4\n")
+
+    def test_the_last_saved_csv_line_is_named_and_needs_no_line_end(self):
+        self.declare()
+        for start, saved, last in ((b"a,a\n", b"a,a\n", 42), (b"a,b\n1,2\nb,a\n", b"a,b\nb,a\n", 44)):
+            path, rows = self.file_with(b""), b"1,x\r\n" * 40 + b"last,6"
+            done = producer("-q", "--csv", "--rejects", path, self.queue, stdin=start + rows)
+            self.assertEqual((done.code, self.content_of(path)), (65, saved + rows + b"\n"))
+            self.assertIn(f"up to line {last} are saved", done.stderr)
+
     def test_a_csv_header_can_follow_megabytes_of_skipped_lines(self):
         self.declare()
         path, start = self.file_with(b""), MORE_THAN_PIPES_HOLD * 6 + b"a,b\n"

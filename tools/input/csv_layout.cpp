@@ -17,9 +17,10 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t sample_row_count = 30;
+constexpr std::size_t paused_title_row_count_max = 10;
 constexpr std::size_t shown_name_size = 40;
-constexpr std::string_view header_remedy = "give --header-line with the line number of the header";
+constexpr std::string_view header_remedy =
+    "give --header-line N with the line number of the header";
 
 std::string quoted_name(std::string_view name) {
     return fmt::format("'{}'", name == "\t" ? "\\t" : name.substr(0, shown_name_size));
@@ -60,13 +61,23 @@ class layout_finder {
         if (row_count() > 1)
             layout_.fault = check_csv_format(rest());
         const csv_sample sample = choose_sample(std::move(samples));
-        if (more_ == more_input::paused && can_grow_ && !has_header_and_row(sample))
+        layout_.has_short_sample =
+            more_ == more_input::paused && can_grow_ && sample.rows.size() < row_count();
+        if (layout_.has_short_sample && !has_header_and_row(sample))
             return missing_;
+        read_sample(sample);
+        if (layout_.has_short_sample && layout_.fault) // more rows may lift it
+            return missing_;
+        return std::move(layout_);
+    }
+
+  private:
+    void read_sample(const csv_sample& sample) {
         layout_.separator = sample.separator;
         if (sample.rows.empty())
             check_missing_header();
         if (layout_.fault || sample.rows.empty())
-            return std::move(layout_);
+            return;
         const auto table =
             std::span(sample.rows).subspan(is_header_known() ? 0 : find_header(sample));
         check_quoting(table);
@@ -76,10 +87,8 @@ class layout_finder {
             number_columns(table.front());
         else
             read_header(table, table.size() < sample.rows.size());
-        return std::move(layout_);
     }
 
-  private:
     std::string_view rest() const { return text_.substr(layout_.preamble_size); }
     bool is_header_known() const { return options_.header_line || options_.lacks_header; }
     void fail(std::string problem, std::string remedy) {
@@ -98,7 +107,11 @@ class layout_finder {
     bool has_header_and_row(const csv_sample& sample) const {
         if (is_header_known())
             return sample.rows.size() > (options_.lacks_header ? 0U : 1U);
-        if (sample.rows.size() < 2 || std::ranges::all_of(sample.rows, is_comment))
+        if (sample.rows.size() < 2 || std::ranges::all_of(sample.rows, is_comment_row))
+            return false;
+        // An empty row may end a title, unless the rows are double-spaced.
+        if (sample.ends_in_empty_row && !sample.rows.back().follows_empty_row &&
+            sample.rows.size() <= paused_title_row_count_max)
             return false;
         // The last row may be the header below a title.
         return find_first_full_row(sample) + 1 < sample.rows.size() ||
@@ -198,7 +211,8 @@ class layout_finder {
     void check_header(const csv_sample& sample, std::span<const sample_row> table) {
         const sample_row& header = table.front();
         const std::size_t index = sample.rows.size() - table.size();
-        if (sample.rows.size() == sample_row_count && std::ranges::all_of(sample.rows, is_comment))
+        if (sample.rows.size() == sample_row_count &&
+            std::ranges::all_of(sample.rows, is_comment_row))
             return fail(fmt::format("lines {} to {} look like comments", sample.rows.front().line,
                                     sample.rows.back().line),
                         std::string(header_remedy));
@@ -212,6 +226,11 @@ class layout_finder {
         const bool lacks_cells = full.width() > header.cells.size() && !has_number(full);
         if (full.line > header.line && (index > 0 || has_one_value(header) || lacks_cells))
             fail_as_too_narrow(header, index == 0 ? wider : nullptr);
+        else if ((table.size() > 2 || can_grow_) && starts_with_spread_title(table))
+            fail(fmt::format("line {}: the header is unclear, because this line lacks names",
+                             header.line),
+                 fmt::format("if it is a title, give --header-line {}, or else --header-line {}",
+                             table[1].line, header.line));
     }
 
     /// The remedy has the number of a line only where the rows leave no doubt about it.
@@ -222,9 +241,10 @@ class layout_finder {
         else if (row.cells.size() == 1)
             remedy += ", even if there is only one column";
         remedy += "; if names are missing, give --columns NAME,NAME,… or --ragged";
-        fail(fmt::format(
-                 "line {}: the header is unclear, because rows below are wider than this line",
-                 row.line),
+        fail(fmt::format("line {}: the header is unclear, because {}", row.line,
+                         row.cells.size() > 1 && has_one_value(row)
+                             ? "this line has only one name"
+                             : "rows below are wider than this line"),
              std::move(remedy));
     }
 
@@ -247,11 +267,11 @@ class layout_finder {
         layout_.header_line = header.line;
         if (!header.fault.empty())
             return fail(fmt::format("line {}: {}", header.line, header.fault),
-                        "if this line is not the header, give --header-line");
+                        "if this line is not the header, give --header-line N");
         if (has_title) {
             layout_.warnings.push_back(
                 fmt::format("line {} is the header, and the lines above it are skipped as a title; "
-                            "if that is wrong, give --header-line",
+                            "if that is wrong, give --header-line N",
                             header.line));
         }
         use_given_names();
@@ -279,22 +299,23 @@ class layout_finder {
     void warn_of_doubtful_header(std::span<const sample_row> table) {
         const sample_row& header = table.front();
         const auto warn = [&](std::string_view doubt) {
-            layout_.warnings.push_back(
-                fmt::format("line {} is taken as the header, although it {}", header.line, doubt));
+            layout_.warnings.push_back(fmt::format("line {0} is taken as the header, although it "
+                                                   "{1}; --header-line {0} confirms the header",
+                                                   header.line, doubt));
         };
         const auto is_wider = [&](const sample_row& row) {
             return row.width() > header.width() && row.width() <= header.cells.size();
         };
         const std::string_view first = trimmed(header.cells.front());
         if (first.starts_with('#') && first != "#") // a usual name for a column of row numbers
-            warn("starts with '#'; if it is a comment, give --header-line");
+            warn("starts with '#'; if it is a comment, give --header-line N");
         else if (has_number(header) || starts_with_address(table))
             warn("looks like data; if it is a task, give --no-header, and if it is a title, "
-                 "--header-line");
+                 "--header-line N");
         else if (first.ends_with(':') || (header.width() == 1 && header.cells.size() > 1))
-            warn("looks like a title; if it is one, give --header-line");
+            warn("looks like a title; if it is one, give --header-line N");
         else if (std::ranges::any_of(table, is_wider))
-            warn("has no name for the last column; if it is a title, give --header-line");
+            warn("has no name for the last column; if it is a title, give --header-line N");
         else if (const sample_row* const second = find_second_header(table))
             layout_.second_header_line = second->line;
     }
@@ -329,7 +350,7 @@ class layout_finder {
             2 * static_cast<std::size_t>(std::ranges::count_if(rows, is_longer)) > rows.size())
             fail(fmt::format("line {}: the header has fewer cells than most rows", header_line),
                  "name all columns with --columns NAME,NAME,…, or give --ragged to number the last "
-                 "ones; if this line is a title, give --header-line");
+                 "ones; if this line is a title, give --header-line N");
     }
 
     void number_unnamed_columns(std::span<const sample_row> rows) {

@@ -38,6 +38,7 @@ struct csv_layout {
     std::uint64_t second_header_line = 0; // of a row that looks like one, or 0
     bool is_r_table = false;              // as R's write.table writes it by default
     bool may_lack_quoting = false;        // it has tabs, and its first rows need no quotes
+    bool has_short_sample = false;        // a pause has ended it
     std::size_t preamble_size = 0;        // bytes before the first row
     std::uint64_t first_line = 1;         // of the first row
     std::vector<std::string> warnings = {};
@@ -51,6 +52,7 @@ struct missing_lines {
 };
 
 inline constexpr std::string_view usual_separators = ",;\t|";
+inline constexpr std::size_t sample_row_count = 30;
 inline constexpr std::size_t csv_sample_size_max = std::size_t{1} << 20U;
 
 /// Finds the layout from UTF-8 text that starts at `line`, which is that of --header-line if it is

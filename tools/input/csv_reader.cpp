@@ -23,6 +23,17 @@ std::optional<char> parse_separator_line(std::string_view line) {
     return std::nullopt;
 }
 
+/// Without a byte order mark and a line end.
+std::string_view bare_line(std::string_view line) {
+    line.remove_prefix(line.starts_with(utf8_mark) ? utf8_mark.size() : 0);
+    return line.substr(0, line.find_last_not_of("\r\n") + 1);
+}
+
+input_fault make_resumable_fault(std::string problem, const std::string& options) {
+    return {std::move(problem), "to continue from there, read the same input with " + options,
+            options};
+}
+
 std::string describe_lack_of_tasks(std::uint64_t header_line) {
     if (header_line == 0)
         return "the input has no header and no rows";
@@ -40,13 +51,16 @@ void csv_reader::read(std::string_view chunk, more_input more, record_batch& out
     sample_start_ -= std::min(taken_, sample_start_);
     dropped_ += std::exchange(taken_, 0);
     buffer_ += chunk;
+    if (out.fault)
+        return report_unparsed(is_last, out);
+    const bool is_held = !short_sample_.empty() && !confirm_single_column(chunk, more, out);
     if (!scanner_)
         try_to_start(chunk, more, out);
-    if (scanner_)
+    if (scanner_ && !is_held)
         read_rows(*scanner_, is_last, out);
-    if (!scanner_ || out.fault)
+    if (!scanner_ || is_held || out.fault)
         report_unparsed(is_last, out);
-    else if (is_last && number_ == 0 && is_header_detected())
+    else if (is_last && number_ == 0 && is_header_detected() && dropped_ + buffer_.size() > 0)
         out.warnings.push_back(describe_lack_of_tasks(layout_.header_line));
 }
 
@@ -54,6 +68,7 @@ void csv_reader::report_unparsed(bool is_last, record_batch& out) {
     const std::string_view rest = std::string_view(buffer_).substr(taken_);
     out.unparsed = is_last ? rest : rest.substr(0, rest.find_last_of("\r\n") + 1);
     out.unparsed_at = dropped_ + taken_;
+    out.unparsed_line = unparsed_line_;
 }
 
 void csv_reader::read_rows(csv_scanner& scanner, bool is_last, record_batch& out) {
@@ -61,6 +76,7 @@ void csv_reader::read_rows(csv_scanner& scanner, bool is_last, record_batch& out
                scanner.scan(std::string_view(buffer_).substr(taken_), is_last)) {
         // The last row may lack its line end.
         const bool spans_lines = scanner.next_line() > row->line + (is_last ? 0 : 1);
+        unparsed_line_ = scanner.next_line();
         if (!is_in_large_row_ && row->size <= size_max_) {
             add_row(*row, spans_lines, out);
             if (out.fault)
@@ -84,15 +100,22 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
     const std::string_view source = std::string_view(buffer_).substr(taken_, row.size);
     const header_match match = match_header(row, source);
     if (match == header_match::other_order) {
-        out.fault = {
+        unparsed_line_ = row.line;
+        out.fault = make_resumable_fault(
             fmt::format("line {}: the header is repeated with its columns in another order",
                         row.line),
-            fmt::format("to continue from there, read the same input with --header-line {}{}",
-                        row.line,
-                        options_.columns.empty() ? "" : ", and --columns in the new order")};
+            fmt::format("--header-line {}{}", row.line,
+                        options_.columns.empty() ? "" : ", and --columns in the new order"));
         return;
     }
     const std::size_t at = std::exchange(taken_, taken_ + row.size);
+    const bool repeats_title =
+        !titles_.empty() && !row.is_empty() && std::ranges::count(titles_, bare_line(source)) > 0;
+    if (repeats_title && parse_separator_line(bare_line(source))) {
+        out.warnings.push_back(
+            fmt::format("line {} repeats the sep= line, and is skipped", row.line));
+        return;
+    }
     if (match == header_match::same_order) {
         const bool is_skipped = named_width_ > 1;
         out.warnings.push_back(fmt::format(
@@ -130,6 +153,11 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
             out.warnings.push_back(
                 fmt::format("line {}: {}; {}", row.line, joined_rows, quoting_remedy));
     }
+    if (repeats_title && fault.empty())
+        out.warnings.push_back(
+            fmt::format("line {} becomes a task, although it repeats a line above the header; if "
+                        "it is a title, publish joined files one by one",
+                        row.line));
     out.records.push_back({.body = body,
                            .framed = source,
                            .at = dropped_ + at,
@@ -163,10 +191,10 @@ void csv_reader::watch_for_header(const csv_row& row, record_batch& out) {
     const bool follows_header = previous != 0 && word_row_count_ < 4;
     has_reported_header_ = follows_header || row.line == layout_.second_header_line;
     if (has_reported_header_)
-        out.warnings.push_back(
-            fmt::format("line {} becomes a task, although it looks like a header; if the lines "
-                        "above it are a title, give --header-line",
-                        follows_header ? previous : row.line));
+        out.warnings.push_back(fmt::format(
+            "line {} becomes a task, although it looks like a header; if the lines "
+            "above it are a title, give --header-line N; --header-line {} confirms the header",
+            follows_header ? previous : row.line, layout_.header_line));
     else if (follows_empty_row && row.cells.size() > 1 && !row.cells[1].empty() &&
              word_row_count_ > 0 && std::ranges::none_of(row.cells, is_missing_value))
         possible_header_line_ = row.line;
@@ -180,22 +208,62 @@ void csv_reader::watch_single_column(const csv_row& row, std::string_view source
                            source.find_first_of(usual_separators) != std::string_view::npos;
     if (has_reported_header_)
         out.warnings.push_back(
-            fmt::format("line {} has a separator, but rows are not split, because the header in "
-                        "line {} has none; if that line is a title, give --header-line",
+            fmt::format("line {0} has a separator, but rows are not split, because the header in "
+                        "line {1} has none; if that line is a title, give --header-line N; "
+                        "--header-line {1} confirms the header",
                         row.line, layout_.header_line));
 }
 
 /// Each attempt reads the buffer from its start, so it waits for the lines that the last one
 /// lacked.
-void csv_reader::try_to_start(std::string_view chunk, more_input more, record_batch& out) {
+bool csv_reader::lacks_lines(std::string_view chunk, more_input more) {
     const auto is_line_end = [](char each) { return each == '\n' || each == '\r'; };
     const auto added = static_cast<std::size_t>(std::ranges::count_if(chunk, is_line_end));
     missing_.count -= std::min(added, missing_.count);
-    if (missing_.count > 0 && more == more_input::expected && buffer_.size() <= csv_sample_size_max)
+    return missing_.count > 0 && more == more_input::expected &&
+           buffer_.size() <= csv_sample_size_max;
+}
+
+/// What was taken for a single column at a pause may be a title. Rows with a separator are
+/// therefore held until the longer sample gives a single column, too.
+bool csv_reader::confirm_single_column(std::string_view chunk, more_input more, record_batch& out) {
+    if (number_ >= sample_row_count || dropped_ > csv_sample_size_max || is_in_large_row_) {
+        short_sample_.clear();
+        return true;
+    }
+    short_sample_ += chunk;
+    if (buffer_.find_first_of(usual_separators) == std::string::npos)
+        return true;
+    if (lacks_lines(chunk, more))
+        return false;
+    const auto found = find_layout(short_sample_, sample_line_, more, options_);
+    const auto* const layout = std::get_if<csv_layout>(&found);
+    missing_ = layout != nullptr ? missing_lines{} : std::get<missing_lines>(found);
+    if (layout == nullptr || (layout->separator && layout->has_short_sample))
+        return false;
+    if (!layout->separator)
+        return true;
+    const bool has_header = !layout->fault && layout->header_line >= unparsed_line_;
+    const std::uint64_t line = has_header ? layout->header_line : unparsed_line_;
+    const std::string problem = fmt::format(
+        "line {}: a table follows lines that became tasks of a single column when the input paused",
+        line);
+    out.fault =
+        has_header
+            ? make_resumable_fault(problem, fmt::format("--header-line {}", line))
+            : input_fault{
+                  problem,
+                  "publish the rest as a file of its own, with a header and --header-line N"};
+    return false;
+}
+
+void csv_reader::try_to_start(std::string_view chunk, more_input more, record_batch& out) {
+    if (lacks_lines(chunk, more))
         return;
     const bool has_sample = skip_known_lines(more == more_input::none);
     if (sample_start_ > csv_sample_size_max) { // skipped lines must not fill the memory
         taken_ = sample_start_;
+        unparsed_line_ = sample_line_;
         out.preamble = std::string_view(buffer_).substr(0, taken_);
     }
     if (!has_sample)
@@ -240,6 +308,12 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
     out.preamble = std::string_view(buffer_).substr(0, taken_);
     layout_ = std::move(layout);
     scanner_.emplace(dialect(), layout_.first_line);
+    unparsed_line_ = layout_.first_line;
+    missing_ = {};
+    if (layout_.has_short_sample && !layout_.separator && is_header_detected())
+        short_sample_ = buffer_.substr(sample_start_);
+    if (dropped_ + sample_start_ <= csv_sample_size_max)
+        remember_titles(out.preamble);
     header_ = csv_header(layout_.header);
     if (!options_.lacks_header && options_.columns.size() > 1)
         given_names_ = csv_header(options_.columns);
@@ -247,6 +321,16 @@ void csv_reader::start(csv_layout layout, record_batch& out) {
         append_json_string(keys_.emplace_back(), each.key);
         if (!each.name.empty() || options_.lacks_header)
             named_width_ = keys_.size();
+    }
+}
+
+void csv_reader::remember_titles(std::string_view preamble) {
+    csv_scanner lines({std::nullopt, csv_quoting::off}, 1);
+    while (const csv_row* const line = lines.scan(preamble, true)) {
+        if (line->line == layout_.header_line || line->line > sample_row_count)
+            return;
+        titles_.emplace_back(bare_line(preamble.substr(0, line->size)));
+        preamble.remove_prefix(line->size);
     }
 }
 

@@ -23,11 +23,14 @@ class csv_reader {
     csv_reader(csv_options options, bool keeps_empty_rows, std::size_t size_max)
         : options_(std::move(options)), keeps_empty_rows_(keeps_empty_rows), size_max_(size_max) {}
 
-    /// Adds the rows that `chunk` completes to `out`. Do not call it again after a fault.
+    /// Adds the rows that `chunk` completes to `out`. Once `out` has a fault, they stay unparsed.
     void read(std::string_view chunk, more_input more, record_batch& out);
 
   private:
     void try_to_start(std::string_view chunk, more_input more, record_batch& out);
+    bool lacks_lines(std::string_view chunk, more_input more);
+    bool confirm_single_column(std::string_view chunk, more_input more, record_batch& out);
+    void remember_titles(std::string_view preamble);
     bool skip_known_lines(bool is_last);
     void start(csv_layout layout, record_batch& out);
     void read_rows(csv_scanner& scanner, bool is_last, record_batch& out);
@@ -50,6 +53,8 @@ class csv_reader {
     std::size_t sample_start_ = 0;  // in buffer_
     std::uint64_t sample_line_ = 1; // its line
     csv_layout layout_;
+    std::string short_sample_; // of a single column: it grows on after the pause that ended it
+    std::vector<std::string> titles_; // the first lines above the header, including `sep=;`
     csv_header header_;
     csv_header given_names_;             // by --columns
     std::optional<csv_scanner> scanner_; // once the layout is known
@@ -62,8 +67,9 @@ class csv_reader {
     bool has_reported_header_ = false;
     bool has_reported_quotes_ = false;
     std::string buffer_;
-    std::size_t taken_ = 0;     // bytes of buffer_ that are out
-    std::uint64_t dropped_ = 0; // bytes of the stream before buffer_
+    std::size_t taken_ = 0;           // bytes of buffer_ that are out
+    std::uint64_t dropped_ = 0;       // bytes of the stream before buffer_
+    std::uint64_t unparsed_line_ = 1; // the line at taken_
     std::uint64_t number_ = 0;
     std::deque<std::string> bodies_; // of the last batch
 };

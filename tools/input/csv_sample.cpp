@@ -145,7 +145,6 @@ csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect,
                        std::size_t row_count_max) {
     csv_sample result{dialect.separator};
     csv_scanner scanner(dialect, line);
-    bool follows_empty_row = false;
     for (std::size_t at = 0; result.rows.size() < row_count_max;) {
         const csv_row* const row = scanner.scan(text.substr(at), is_last);
         if (row == nullptr)
@@ -153,8 +152,9 @@ csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect,
         at += row->size;
         if (!row->is_empty())
             result.rows.push_back({row->cells, row->fault, row->line, at, scanner.next_line(),
-                                   follows_empty_row, text.substr(at - row->size, row->size)});
-        follows_empty_row = row->is_empty();
+                                   result.ends_in_empty_row,
+                                   text.substr(at - row->size, row->size)});
+        result.ends_in_empty_row = row->is_empty();
     }
     return result;
 }
@@ -251,7 +251,7 @@ bool has_one_value(const sample_row& row) {
     return std::ranges::count_if(row.cells, is_filled) == 1;
 }
 
-bool is_comment(const sample_row& row) {
+bool is_comment_row(const sample_row& row) {
     const std::string_view first = row.cells.front();
     return first == "#" || first.starts_with("# ") || first.starts_with("##");
 }
@@ -296,6 +296,15 @@ const sample_row* find_second_header(std::span<const sample_row> rows) {
             return &row;
     }
     return nullptr;
+}
+
+bool starts_with_spread_title(std::span<const sample_row> rows) {
+    if (rows.size() < 2 || !rows[1].follows_empty_row ||
+        (rows.size() > 2 && rows[2].follows_empty_row))
+        return false;
+    const auto cells = std::span(rows[0].cells).first(rows[0].width());
+    return !std::all_of(std::ranges::find_if(cells, is_filled), cells.end(), is_filled) &&
+           rows[1].width() >= cells.size() && looks_like_header(rows[1].cells);
 }
 
 bool has_bare_quote(const sample_row& row) {

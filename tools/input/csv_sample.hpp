@@ -30,6 +30,7 @@ struct sample_row {
 struct csv_sample {
     std::optional<char> separator;
     std::vector<sample_row> rows = {};
+    bool ends_in_empty_row = false;
 };
 
 /// `line` is the number of the first line of `text`. An incomplete row is left out.
@@ -63,7 +64,7 @@ bool starts_with_address(std::span<const sample_row> rows);
 bool has_one_value(const sample_row& row);
 
 /// True for `# text` and `##text`, unlike an id such as `#1001`.
-bool is_comment(const sample_row& row);
+bool is_comment_row(const sample_row& row);
 
 /// True if all cells could be names of columns: words, not numbers, paths or sentences.
 bool looks_like_header(std::span<const std::string> cells);
@@ -76,6 +77,10 @@ const sample_row* find_wider_header(std::span<const sample_row> rows);
 
 /// The second row, or one after an empty row, if it looks like a header, too; or null.
 const sample_row* find_second_header(std::span<const sample_row> rows);
+
+/// True if the first row has a gap between its values, and an empty row sets it off from a full row
+/// of words.
+bool starts_with_spread_title(std::span<const sample_row> rows);
 
 /// True if a quote in the row is neither doubled nor around a cell, which no writer of CSV allows.
 bool has_bare_quote(const sample_row& row);

@@ -41,7 +41,8 @@ class input_reader {
   public:
     explicit input_reader(const input_options& options);
 
-    /// The result is valid until the next call. Do not call it again after a fault.
+    /// The result is valid until the next call. After a fault, call it again only to extend
+    /// `unparsed`, if that is not empty.
     const record_batch& read(std::string_view chunk, more_input more);
 
   private:

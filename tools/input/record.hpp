@@ -41,6 +41,7 @@ struct record {
 struct input_fault {
     std::string problem;
     std::string remedy;
+    std::string resume_options = {}; // that read the same input from a second header on
 };
 
 /// What a reader has found in one chunk of its input.
@@ -54,7 +55,8 @@ struct record_batch {
     /// Whole lines after the records that have been read, but not parsed: all of an incomplete CSV
     /// sample, or the rest after a fault.
     std::string_view unparsed = {};
-    std::uint64_t unparsed_at = 0; // like record::at
+    std::uint64_t unparsed_at = 0;   // like record::at
+    std::uint64_t unparsed_line = 1; // where it starts
 
     void clear() {
         preamble = {};

@@ -29,6 +29,18 @@ bool does_stdin_pause() {
     return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
 }
 
+/// 0 if there is none.
+std::uint64_t last_unparsed_line(const record_batch& batch) {
+    csv_scanner lines({std::nullopt, csv_quoting::off}, batch.unparsed_line);
+    std::string_view rest = batch.unparsed;
+    std::uint64_t last = 0;
+    while (const csv_row* const line = lines.scan(rest, true)) {
+        last = line->line;
+        rest.remove_prefix(line->size);
+    }
+    return last;
+}
+
 } // namespace
 
 input_loop::input_loop(asio::any_io_executor executor, const producer_options& options,
@@ -98,19 +110,69 @@ asio::awaitable<void> input_loop::feed_stdin() {
         is_stdin_read_ = more == more_input::none && !batch.fault;
         for (const std::string& each : batch.warnings)
             is_structured ? log_.important_warning(each) : log_.warning(each);
+        if (more == more_input::paused && !batch.fault)
+            report_held_lines(batch);
         if (sink_.start_batch)
             sink_.start_batch(batch);
         co_await feed_records(batch.records);
         if (sink_.end_batch)
             sink_.end_batch();
+        if (batch.fault || is_stopped())
+            last_unparsed_line_ = last_unparsed_line(batch);
         if (batch.fault && !error_) {
-            error_ = advice{batch.fault->problem, batch.fault->remedy,
+            error_ = advice{batch.fault->problem, choose_remedy(*batch.fault),
                             is_structured ? exit_code::data_error : exit_code::usage};
+            if (sink_.keeps_unsent && reports_pause && !is_stopped())
+                co_await keep_last_line(reader, chunk);
             stop();
         } else if (more == more_input::none && !is_stopped()) {
             state_ = state::finished;
         }
     }
+}
+
+/// Reads once more after a fault: only the end of the input shows that a line without a line end is
+/// whole.
+asio::awaitable<void> input_loop::keep_last_line(input_reader& reader, std::span<char> chunk) {
+    const std::optional<std::size_t> size = co_await read_stdin(chunk, true);
+    if (!size || is_stopped())
+        co_return;
+    const record_batch& batch = reader.read({chunk.data(), *size}, more_after(*size));
+    sink_.start_batch(batch);
+    last_unparsed_line_ = last_unparsed_line(batch);
+}
+
+/// A header that waits for its first row is not worth a warning.
+void input_loop::report_held_lines(const record_batch& batch) {
+    const csv_options& csv = options_.reading.csv;
+    const std::uint64_t last = last_unparsed_line(batch);
+    if (last > (csv.lacks_header ? 0 : csv.header_line.value_or(1)) &&
+        !std::exchange(has_reported_held_lines_, true))
+        log_.important_warning(
+            fmt::format("the input has paused after line {}, but rows are held until more of them "
+                        "show the layout; to avoid the wait, give --separator{}",
+                        last, csv.lacks_header ? "" : " and --header-line N"));
+}
+
+/// Continuing from a line skips the rows above it, and replaces the --rejects file. The remedy must
+/// lose no row by that.
+std::string input_loop::choose_remedy(const input_fault& fault) const {
+    if (fault.resume_options.empty())
+        return fault.remedy;
+    if (is_stopped())
+        return "the run had already stopped above it; publish the unsent rows above this header, "
+               "and then the rest as a file of its own";
+    if (options_.rejects.empty())
+        return fault.remedy;
+    if (sink_.rewrites_input && sink_.rewrites_input())
+        return fmt::format("the line numbers of {} change now; move this header and the lines "
+                           "below it from there to a new file, and publish that",
+                           options_.rejects);
+    return fmt::format(
+        "to continue from there, read the original input (not {}) with another --rejects file and "
+        "{}{}",
+        options_.rejects, fault.resume_options,
+        sink_.keeps_unsent ? "; then delete the copy of those lines from " + options_.rejects : "");
 }
 
 asio::awaitable<void> input_loop::feed_records(std::span<const record> records) {

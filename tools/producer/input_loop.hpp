@@ -11,6 +11,7 @@
 
 #include <asio/posix/stream_descriptor.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -51,6 +52,8 @@ struct task_sink {
 
     /// It still takes the tasks that have been read when the loop is stopped.
     bool keeps_unsent = false;
+    /// True if the input comes from the --rejects file, whose line numbers will change.
+    std::function<bool()> rewrites_input = {};
 };
 
 /// Reads the tasks from the command line, from files or from stdin, and feeds them to a sink.
@@ -75,6 +78,8 @@ class input_loop {
     bool reads_pipe() const { return stdin_.has_value(); }
     /// The last line that the sink has got whole. Each BODY or file counts as a line.
     std::uint64_t last_line() const { return last_line_; }
+    /// The same, including the lines that it has got unparsed.
+    std::uint64_t last_kept_line() const { return std::max(last_line_, last_unparsed_line_); }
 
   private:
     enum class state { reading, stopped, finished };
@@ -84,6 +89,9 @@ class input_loop {
     asio::awaitable<void> feed_records(std::span<const record> records);
     asio::awaitable<std::optional<std::size_t>> read_stdin(std::span<char> chunk,
                                                            bool reports_pause);
+    asio::awaitable<void> keep_last_line(input_reader& reader, std::span<char> chunk);
+    void report_held_lines(const record_batch& batch);
+    std::string choose_remedy(const input_fault& fault) const;
     input_task load_listed_task(std::uint64_t number, std::string& body) const;
     input_task parse_record(const record& source);
     bad_record make_refusal(const tracked_task& task, std::error_code why) const;
@@ -98,6 +106,8 @@ class input_loop {
     state state_ = state::reading;
     bool is_stdin_read_ = false; // to its end
     std::uint64_t last_line_ = 0;
+    std::uint64_t last_unparsed_line_ = 0;
+    bool has_reported_held_lines_ = false;
     std::optional<advice> error_;
 };
 

@@ -96,6 +96,11 @@ std::error_code kept_input::read(std::uint64_t at, std::string_view tasks) {
     return add(tasks);
 }
 
+bool kept_input::is_fed_again() const {
+    return is_from_old_ && old_ &&
+           input_end_ <= size_of(old_) + 1; // a line end may have been added
+}
+
 std::error_code kept_input::read_preamble(std::string_view bytes) {
     if (const std::error_code fault = read(preamble_size_, bytes))
         return fault;

@@ -40,6 +40,8 @@ class kept_input {
     void settle(std::uint64_t begin, std::uint64_t end, bool is_kept);
     void take_back(std::uint64_t from);
     std::uint64_t added() const { return parts_.added(); }
+    /// True if all that was read is the start of what FILE held before.
+    bool is_fed_again() const;
 
     /// Has FILE hold what was not confirmed, and, if it may still be needed, what is left of its
     /// old content: all but what was read from it.

@@ -229,13 +229,17 @@ asio::awaitable<void> producer::publish_input() {
                          .has_room = [this](const input_task& task) { return has_room(task); },
                          .await_room = [this](const input_task& task) { return await_room(task); },
                          .start_batch = [this](const record_batch& batch) { rejects_.hold(batch); },
-                         .keeps_unsent = rejects_.keeps_unsent()};
+                         .keeps_unsent = rejects_.keeps_unsent(),
+                         .rewrites_input = [this] { return rejects_.is_fed_again(); }};
     const std::optional<advice> obstacle = co_await input_.run(sink);
     if (obstacle)
         report_.fail(*obstacle);
     if (rejects_.has_unparsed())
-        says_.info("the remaining lines are saved in " + options_.rejects +
-                   ", but only as far as they had been read");
+        says_.important_warning(
+            rejects_.is_fed_again()
+                ? "all unpublished lines remain in " + options_.rejects
+                : "the unpublished lines up to line " + std::to_string(input_.last_kept_line()) +
+                      " are saved in " + options_.rejects + "; any later ones are not");
 }
 
 /// Who reads our output may take his time, until we are told to end.

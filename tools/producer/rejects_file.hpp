@@ -36,6 +36,8 @@ class rejects_file {
 
     /// A pipe does not give again what was read from it: what is not sent belongs here, too.
     bool keeps_unsent() const { return is_open() && is_from_pipe_; }
+    /// True if the pipe has given what FILE held before, so FILE also keeps what was not read.
+    bool is_fed_again() const { return is_from_pipe_ && kept_ && kept_->is_fed_again(); }
 
     /// A preamble, such as a CSV header, is kept if any task is. Unparsed lines from a pipe are
     /// kept until a later batch has parsed them.

@@ -124,7 +124,7 @@ int run_report::finish(const input_loop& input, const result_counts& results) {
     if (!started_at_)
         return status;
     if (!input.is_finished())
-        log_.info(describe_unread(input.last_line()));
+        log_.info(describe_unread(counts.unsent > 0 ? input.last_kept_line() : input.last_line()));
     const auto time_until = [start = *started_at_](clock::time_point end) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);
     };
