@@ -33,10 +33,18 @@ def read(path, job_names, site_names):
             continue
         fields = line.split(maxsplit=5)
         if len(fields) < 5 or fields[4] not in ("always", "sometimes"):
-            raise SystemExit(f"{path}:{number}: expected JOBS SITES VERSIONS CHECKS always|sometimes [TEXT]")
+            raise SystemExit(f"{path}:{number}: expected JOBS SITES VERSIONS CHECKS always|sometimes [PATTERN]")
         for patterns, names in zip(fields, (job_names, site_names)):
             for pattern in patterns.split(","):
                 if not fnmatch.filter(names, pattern):
                     raise SystemExit(f"{path}:{number}: '{pattern}' is none of {', '.join(names)}")
-        entries.append(KnownFailure(number, *fields))
+        entry = KnownFailure(number, *fields)
+        for version in entry.versions.split(","):
+            if "*" not in version and not re.fullmatch(r"\d+\.\d+", version):
+                raise SystemExit(f"{path}:{number}: '{version}' is not a version such as 3.10 or 4.*")
+        try:
+            re.compile(entry.text)
+        except re.error as error:
+            raise SystemExit(f"{path}:{number}: '{entry.text}' is not a regular expression: {error}")
+        entries.append(entry)
     return entries

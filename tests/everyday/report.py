@@ -13,6 +13,12 @@ def checks_of(findings):
     return {check for check, _ in findings}
 
 
+def split_findings(trial, findings, known_failures):
+    """Returns the new findings and the known ones."""
+    known = [each for each in findings if any(entry.covers(trial, *each) for entry in known_failures)]
+    return [each for each in findings if each not in known], known
+
+
 def print_findings(trial, findings, prefix=""):
     for check in sorted(checks_of(findings)):
         texts = [text for each, text in findings if each == check]
@@ -30,13 +36,17 @@ def print_processes(trial):
             print(f"    {line}")
 
 
-def print_table(results, jobs, sites):
-    """A cell has the number of failed checks, or `-` if the program is too old for the job."""
+def print_table(results, jobs, sites, known_failures):
+    """A cell has the numbers of new and known failed checks, or `-` if the program is too old for the job."""
     cells = {}
     for trial, findings in results.items():
-        print_findings(trial, findings)
-        verdict = f"{len(checks_of(findings))} failed" if findings else "refused" if trial.refused else "ok"
-        cells[trial.job.name, trial.site.name] = verdict
+        new, known = split_findings(trial, findings, known_failures)
+        print_findings(trial, known, "known: ")
+        print_findings(trial, new, "NEW: ")
+        verdict = [f"{len(checks_of(group))} {label}" for group, label in ((new, "NEW"), (known, "known")) if group]
+        if trial.refused:
+            verdict.append("refused")
+        cells[trial.job.name, trial.site.name] = ", ".join(verdict) or "ok"
     rows = [["", *(site.name for site in sites)]]
     rows += [[job.name, *(cells.get((job.name, site.name), "-") for site in sites)] for job in jobs]
     widths = [max(map(len, column)) for column in zip(*rows)]
@@ -44,11 +54,11 @@ def print_table(results, jobs, sites):
         print("  ".join(map(str.ljust, row, widths)).rstrip())
 
 
-def print_surprises(results, known_failures):
-    """Returns whether exactly the known failures occurred."""
+def print_surprises(results, known_failures, is_partial):
+    """Returns whether exactly the known failures occurred. A partial run cannot show that one is fixed."""
     is_as_known = True
     for trial, findings in results.items():
-        new = [each for each in findings if not any(known.covers(trial, *each) for known in known_failures)]
+        new, _ = split_findings(trial, findings, known_failures)
         if new:
             print_processes(trial)
             print_findings(trial, new, "FAILED: ")
@@ -56,7 +66,7 @@ def print_surprises(results, known_failures):
     for known in known_failures:
         trials = [each for each in results if known.applies_to(each) and each.is_complete]
         if trials and not any(known.covers(trial, *each) for trial in results for each in results[trial]):
-            if known.frequency == "always":
+            if known.frequency == "always" and not is_partial:
                 print(f"FAILED: known-failures:{known.line}: {known.checks} passes now; remove the line")
                 is_as_known = False
             else:

@@ -24,17 +24,21 @@ sys.path.append(str(HERE.parent / "chaos"))
 from chaos_support import Broker  # noqa: E402
 
 JOB_NAMES, SITE_NAMES = [each.name for each in JOBS], [each.name for each in SITES]
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = argparse.ArgumentParser(description=__doc__, epilog=f"jobs: {', '.join(JOB_NAMES)}")
     parser.add_argument("program", help="a taskwire program, or a git revision to build")
     parser.add_argument("--against", metavar="EARLIER", help="print the differences from this program or revision")
     parser.add_argument("--job", action="append", choices=JOB_NAMES, metavar="JOB", help="only this job; repeatable")
     parser.add_argument("--site", action="append", choices=SITE_NAMES, help="only this site; repeatable")
     parser.add_argument("--parallel", type=int, default=16, metavar="N", help="jobs at a time (default: 16)")
     parser.add_argument("-v", "--verbose", action="store_true", help="print each process, with its costs and its log")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.parallel < 1:
+        parser.error("--parallel must be at least 1")
+    return options
 
 
 def find_or_build(program):
@@ -46,13 +50,30 @@ def find_or_build(program):
     return build.stdout.strip()
 
 
+def version_of(program):
+    try:
+        output = subprocess.check_output([program, "--version"], text=True, timeout=120)
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"run.py: expected an executable taskwire program: {error}")
+    if not (version := re.match(r"taskwire (\d+)\.(\d+)\.(\d+)", output)):
+        sys.exit(f"run.py: expected a taskwire program, but '{program} --version' prints {output[:60]!r}")
+    return tuple(map(int, version.groups()))
+
+
+def stop_broker(script, home):
+    """Defers Ctrl-C, because an interrupted stop leaves daemons running."""
+    signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
+    subprocess.run([script, "stop", home], start_new_session=True)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
+
+
 def start_sites(sites, folder, cleanup):
     """Returns the administrator of each site."""
     script = HERE.parent / "support" / "broker.sh"
     brokers = {}
     for conf in dict.fromkeys(site.conf for site in sites):
         home = str(folder / f"broker-{len(brokers)}")
-        cleanup.callback(subprocess.run, [script, "stop", home])
+        cleanup.callback(stop_broker, script, home)
         brokers[conf] = Broker(script, home, conf=conf)
     return [Admin(brokers[site.conf], site) for site in sites]
 
@@ -66,23 +87,22 @@ async def execute(trials, parallel):
     await asyncio.gather(*(take_turns(remaining) for _ in range(parallel)))
 
 
-def run_jobs(program, folder, options):
+def run_jobs(program, version, folder, options, known):
     """Prints the table of jobs and sites, and returns the findings of each trial."""
     jobs = [each for each in JOBS if each.name in (options.job or JOB_NAMES)]
     sites = [each for each in SITES if each.name in (options.site or SITE_NAMES)]
-    version = re.search(r"(\d+)\.(\d+)\.(\d+)", subprocess.check_output([program, "--version"], text=True))
     with contextlib.ExitStack() as cleanup:
         admins = start_sites(sites, folder, cleanup)
-        print("== taskwire {} on RabbitMQ {}.{}".format(version[0], *admins[0].version), flush=True)
+        print("== taskwire {}.{}.{} on RabbitMQ {}.{}: {}".format(*version, *admins[0].version, program), flush=True)
         trials = [Trial(program, job, site, admin, folder / f"{job.name}@{site.name}")
-                  for job in jobs if job.since <= tuple(map(int, version.groups()))
+                  for job in jobs if job.since <= version
                   for site, admin in zip(sites, admins)]
         asyncio.run(execute(trials, options.parallel))
     if options.verbose:
         for trial in trials:
             report.print_processes(trial)
     results = {trial: judge(trial) for trial in trials}
-    report.print_table(results, jobs, sites)
+    report.print_table(results, jobs, sites, known)
     return results
 
 
@@ -92,12 +112,19 @@ def main():
     options = parse_options()
     known = known_failures.read(HERE / "known-failures", JOB_NAMES, SITE_NAMES)
     program, earlier = find_or_build(options.program), options.against and find_or_build(options.against)
+    version, earlier_version = version_of(program), earlier and version_of(earlier)
     with tempfile.TemporaryDirectory() as folder:
-        results = run_jobs(program, pathlib.Path(folder, "now"), options)
+        results = run_jobs(program, version, pathlib.Path(folder, "now"), options, known)
         if earlier:
-            return report.print_differences(run_jobs(earlier, pathlib.Path(folder, "earlier"), options), results)
-        return report.print_surprises(results, known)
+            earlier_results = run_jobs(earlier, earlier_version, pathlib.Path(folder, "earlier"), options, known)
+            return report.print_differences(earlier_results, results)
+        return report.print_surprises(results, known, is_partial=bool(options.job or options.site))
 
 
 if __name__ == "__main__":
-    sys.exit(0 if main() else 1)
+    try:
+        sys.exit(0 if main() else 1)
+    except KeyboardInterrupt:
+        print("run.py: interrupted", file=sys.stderr)
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+        signal.raise_signal(signal.SIGINT)  # so that a shell loop ends too
