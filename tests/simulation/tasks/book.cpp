@@ -114,7 +114,10 @@ void task_book::judge(bool are_crashes_exact, const tools::scheduling::retry_pol
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
         judge_results(each);
-        if (each.has_met_fault && !are_crashes_exact)
+        // A crash between the copy of a lease and the original's acknowledgement doubles the task.
+        const auto is_own = [&](const auto& lease) { return &entries_.at(lease.second) == &each; };
+        const bool may_be_doubled = each.plan.is_deadly && std::ranges::any_of(leases_, is_own);
+        if (each.has_met_fault && (!are_crashes_exact || may_be_doubled))
             continue;
         const bool fails =
             each.plan.is_deadly ||
