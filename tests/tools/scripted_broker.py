@@ -9,6 +9,7 @@ START, START_OK, TUNE, OPEN, OPEN_OK = (10, 10), (10, 11), (10, 30), (10, 40), (
 CLOSE, CLOSE_OK, BLOCKED = (10, 50), (10, 51), (10, 60)
 CHANNEL_OPEN, CHANNEL_OPEN_OK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK = (20, 10), (20, 11), (20, 40), (20, 41)
 DECLARE, DECLARE_OK, SELECT, SELECT_OK = (50, 10), (50, 11), (85, 10), (85, 11)
+FLOW, FLOW_OK = (20, 20), (20, 21)
 QOS, QOS_OK, CONSUME, CONSUME_OK, CANCEL, CANCEL_OK = ((60, each) for each in (10, 11, 20, 21, 30, 31))
 PUBLISH, RETURN, DELIVER, ACK = (60, 40), (60, 50), (60, 60), (60, 80)
 DECLARE_EXCHANGE = (40, 10)
@@ -50,6 +51,7 @@ SAID = {
     DECLARE: lambda channel: method(channel, DECLARE_OK, short(b"q") + b"\0\0\0\0" + b"\0\0\0\1"),
     DECLARE_EXCHANGE: lambda channel: closing(CHANNEL_CLOSE, channel, 404, b"NOT_FOUND - no exchange"),  # no pause
     SELECT: lambda channel: method(channel, SELECT_OK),
+    FLOW: lambda channel: method(channel, FLOW_OK, b"\1"),
     QOS: lambda channel: method(channel, QOS_OK),
     CONSUME: lambda channel: method(channel, CONSUME_OK, short(b"c")),
     GET: lambda channel: method(channel, GET_EMPTY, short(b"")),

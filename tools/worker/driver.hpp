@@ -76,7 +76,6 @@ class driver {
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
 
     const any_runner& task_runner() const { return runner_; }
-    const work_queues& queues() const { return queues_; }
     /// Those that are running or about to.
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;
     /// Those that the broker has registered.
