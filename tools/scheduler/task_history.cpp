@@ -64,7 +64,8 @@ void task_history::record_crashes(task_identity task, std::uint64_t count) {
 crash_count task_history::count_crashes(const task_facts& delivered) {
     const lost_run_count judged =
         evidence_[delivered.identity.queue].judge(delivered.marks, crash_limit_);
-    const auto found = delivered.is_again
+    // A duplicate that has no crash left must leave the record to the task that has run.
+    const auto found = delivered.is_again && delivered.marks.noted < crash_limit_
                            ? std::ranges::find(crashes_, delivered.identity, &crash_record::task)
                            : crashes_.end();
     if (found != crashes_.end()) {

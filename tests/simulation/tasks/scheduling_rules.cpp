@@ -88,7 +88,8 @@ void scheduling_rules::on_delivery(number which, const origin& from, const messa
     } else {
         // A fetch keeps its slot only for a while, and only as long as its queue is served.
         added.is_unplanned |= time_.now() >= added.asked_at + fetch_timeout ||
-                              queue.changed_at > added.asked_at || fetch.is_search;
+                              queue.changed_at > added.asked_at || fetch.credit == 0 ||
+                              fetch.is_search;
         added.is_from_search = fetch.is_search;
         fetch.credit = saturating_sub(fetch.credit, 1);
         if (!is_redelivered && !what.is_marked && !added.is_delayed)
@@ -617,9 +618,12 @@ bool scheduling_rules::has_suspect() const {
 bool scheduling_rules::may_go_back(const held_task& task) const {
     const bool is_overdue = time_.now() >= task.came_at + options_.ack_deadline * 4 / 5;
     const bool has_started = task.started_at != never;
+    // A delayed task that becomes due during a search counts as one of its misses.
+    const pending_fetch& fetch = queues_[task.from.queue].fetch;
+    const bool is_miss =
+        task.is_from_search || (task.is_delayed && fetch.is_search && fetch.credit > 0);
     return is_draining_ || is_overdue || task.is_refused || (!task.slot && has_suspect()) ||
-           (!has_started &&
-            (task.is_redelivered || task.is_from_search || queues_[task.from.queue].is_paused));
+           (!has_started && (task.is_redelivered || is_miss || queues_[task.from.queue].is_paused));
 }
 
 bool scheduling_rules::is_pinned(std::size_t queue) const {

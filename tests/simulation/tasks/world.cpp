@@ -41,7 +41,8 @@ constexpr std::array regression_seeds{
     regression{129367, "a search for a redelivery handed delayed tasks back for ever"},
     regression{254774, "the poll of one queue made another's old count look fresh"},
     regression{309097, "a search that had nothing to find stayed pending for minutes"},
-    regression{7100260376, "a fetched task lost its turn when a pinned consumer redelivered it"}};
+    regression{7100260376, "a fetched task lost its turn when a pinned consumer redelivered it"},
+    regression{7200183178, "a duplicate took the crashes of a task that kept timing out"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
