@@ -88,7 +88,8 @@ taskwire_add_room(input
         records.cpp task_times.cpp
     USES taskwire_tools_cli)
 taskwire_add_room(broker
-    SOURCES advice.cpp broker_version.cpp carrier.cpp connection_watch.cpp errors.cpp file_name.cpp
+    SOURCES advice.cpp broker_version.cpp connection_pool.cpp connection_watch.cpp
+        control_channel.cpp credential_store.cpp errors.cpp file_name.cpp
         high_priority_rungs.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
         retry_delays.cpp side_channel.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_task_format)

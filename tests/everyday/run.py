@@ -16,14 +16,14 @@ import report
 from admin import Admin
 from jobs import JOBS
 from judge import judge
-from sites import SITES
+from sites import LIMITED_SITES, SITES
 from trial import Trial
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / "chaos"))
 from chaos_support import Broker  # noqa: E402
 
-JOB_NAMES, SITE_NAMES = [each.name for each in JOBS], [each.name for each in SITES]
+JOB_NAMES, SITE_NAMES = [each.name for each in JOBS], [each.name for each in SITES + LIMITED_SITES]
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
@@ -90,7 +90,7 @@ async def execute(trials, parallel):
 def run_jobs(program, version, folder, options, known):
     """Prints the table of jobs and sites, and returns the findings of each trial."""
     jobs = [each for each in JOBS if each.name in (options.job or JOB_NAMES)]
-    sites = [each for each in SITES if each.name in (options.site or SITE_NAMES)]
+    sites = [each for each in SITES + LIMITED_SITES if each.name in options.site] if options.site else SITES
     with contextlib.ExitStack() as cleanup:
         admins = start_sites(sites, folder, cleanup)
         print("== taskwire {}.{}.{} on RabbitMQ {}.{}: {}".format(*version, *admins[0].version, program), flush=True)

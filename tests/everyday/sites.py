@@ -60,3 +60,11 @@ SITES = [
          policy={"dead-letter-exchange": "amq.fanout", "max-length": 10_000, "message-ttl": 28 * 86_400_000}),
     Site("remote", round_trip_s=0.04),
 ]
+
+CHANNEL_LIMIT = r"no more than \d+ channels"
+LIMITED_SITES = [
+    *(Site(f"channels-{count}", process_limits={"max-channels": count}, refusals=(CHANNEL_LIMIT,),
+           messages=(CHANNEL_LIMIT, "number of channels opened", "allows no further channel")) for count in (4, 10, 20)),
+    *(Site(f"connections-{count}", process_limits={"max-connections": count},
+           messages=("connection limit", "refuses a connection")) for count in (1, 2)),
+]

@@ -56,6 +56,12 @@ TEST_CASE("what does not exist") {
                          "is down or inaccessible");
     CHECK(away.problem == "the node of queue 'x y' is down");
     CHECK(to_int(away.code) == 69);
+    const close_reason strange{reply_code::not_found, "NOT_FOUND - queue 'q' is asleep", true, {}};
+    CHECK(is_away(to_error(strange)));
+    CHECK_FALSE(is_missing(to_error(strange)));
+    CHECK(of(strange.code, strange.text).problem.starts_with("cannot know whether queue"));
+    CHECK(is_missing(to_error({strange.code, "NOT_FOUND - Queue 'q' doesn't exists", true, {}})));
+    CHECK(is_missing(to_error({strange.code, "NOT_FOUND - no queue 'due to timeout'", true, {}})));
     const auto exchange = of(reply_code::not_found, "NOT_FOUND - no exchange 'ex' in vhost 'nov'");
     CHECK(exchange.problem == "exchange 'ex' does not exist");
     CHECK(to_int(exchange.code) == 78);

@@ -125,7 +125,7 @@ TEST_CASE("a refused reply fails its task, and frees the slot") {
     CHECK(f.message().to == destination::failed_queue);
     const outgoing reply = f.publish(task).message();
     CHECK(reply.result->error == "unfit as a result: the broker refused the reply; it may exceed "
-                                 "max_message_size, or its queue may be full");
+                                 "max_message_size, or its queue may be full or unavailable");
     CHECK(reply.result->output == nullptr);
     refuse_thrice(f, task);
     CHECK_FALSE(f.one<action::settle>().requeues);

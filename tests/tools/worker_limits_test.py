@@ -67,6 +67,17 @@ class Limits(ProcessCase):
         _, err = self.work("-j", "2", "--exit-when-empty", "few", "true", url=self.url_of("-few"))
         self.assertIn("2 ok", err)
 
+    def test_the_last_channel_goes_to_the_retries(self):
+        self.produce("--queue-type", "classic", "jobs", "1", "2")
+        _, err = self.work("-j", "2", "--no-roll-call", "--retry", "1s", "--exit-when-empty", "jobs", "--shell",
+                           "[ $TASK_ATTEMPT = 2 ]", url=self.url_of("-few"))
+        self.assertIn("one task fewer", err)
+        self.assertIn("2 ok, 2 retried, 0 failed", err)
+
+    def test_too_few_channels_for_the_jobs_end_it(self):
+        _, err = self.work("-j", "4", "few", "true", url=self.url_of("-few"), expect=78)
+        self.assertIn("no more than 2 channels, and this worker needs 5", err)
+
     def test_the_queue_of_the_roll_call_makes_room_for_a_retry_queue(self):
         subprocess.run([BROKER_SH, "ctl", FOLDER, "eval", SETUP % (self.name + "-own")], check=True,
                        stdout=subprocess.DEVNULL, timeout=300)

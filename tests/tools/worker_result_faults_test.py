@@ -23,7 +23,7 @@ class Faults(ResultCase):
         self.work("--reply", "--exit-when-empty", self.queue, "cat", expect=1)
         self.assertEqual(self.bodies(replies), ["fine"])
         self.assertEqual(self.error_of_failed(), "unfit as a result: the broker refused the reply; "
-                         "it may exceed max_message_size, or its queue may be full")
+                         "it may exceed max_message_size, or its queue may be full or unavailable")
 
     def test_a_reply_waits_for_a_producer_whose_queue_is_full(self):
         replies = self.other_queue(f"x.reply.{uuid.uuid4()}", **{**FULL, "x-max-length": 1})
@@ -34,6 +34,13 @@ class Faults(ResultCase):
         self.assertEqual(self.take(replies)[2], b"a")
         self.finish(worker, 0)
         self.assertEqual(self.bodies(replies), ["b"])
+
+    def test_a_producer_that_takes_no_replies_holds_up_others_only_until_the_timeout(self):
+        stuck, replies = self.other_queue(f"x.reply.{uuid.uuid4()}", **FULL), self.other_queue("replies")
+        self.publish(*[b"stuck"] * 15, reply_to=stuck)  # at 6 s each, they would outlast the test's patience
+        self.publish(b"fine", reply_to=replies)
+        self.work("--reply", "--reply-timeout", "1s", "--exit-when-empty", self.queue, "cat", expect=1)
+        self.assertEqual((self.bodies(replies), self.count(self.failed)), (["fine"], 15))
 
     def test_a_malformed_direct_reply_to_does_not_block_the_slot(self):
         """It ends as failed or as done, depending on the broker's version."""

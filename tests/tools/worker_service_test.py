@@ -22,17 +22,21 @@ def setting(name):
 
 
 class CommandLine(WorkerCase):
-    def start_unit(self, config, instance=None, url=None, **variables):
+    def start_unit(self, config, instance=None, url=None, override=(), **variables):
         """Runs ExecStart= as systemd would, with the test's folder for all of its folders."""
         instance = instance or self.queue
         folder = pathlib.Path(self.folder.name)
-        (folder / "url").write_text(url or self.broker)
+        (folder / "credentials").mkdir(exist_ok=True)
+        for each in (folder / "url", folder / "credentials/url"):
+            each.write_text(url or self.broker)
+        variables["CREDENTIALS_DIRECTORY"] = str(folder / "credentials")
         (folder / f"{instance}.conf").write_text(config)
 
         def expand(word):
-            return re.sub(r"/etc/taskwire|\$\{CREDENTIALS_DIRECTORY}|%S", str(folder), word).replace("%i", instance)
+            word = word.replace("${CREDENTIALS_DIRECTORY}", variables["CREDENTIALS_DIRECTORY"])
+            return re.sub(r"/etc/taskwire|%S", str(folder), word).replace("%i", instance)
 
-        variables.update(expand(each).split("=", 1) for each in setting("Environment"))
+        variables.update(expand(each).split("=", 1) for each in (*setting("Environment"), *override))
         process = subprocess.Popen([worker_support.WORKER, *map(expand, setting("ExecStart")[1:])],
                                    env={"PATH": os.environ["PATH"], **variables}, stdin=subprocess.DEVNULL,
                                    stdout=subprocess.PIPE, stderr=subprocess.PIPE)
@@ -45,6 +49,14 @@ class CommandLine(WorkerCase):
         self.assertIn(f"add `shell = LINE` to {self.folder.name}/{self.queue}.conf", err)
         self.assertIn("64", setting("RestartPreventExitStatus"))
         self.assertEqual(self.count(), 2)
+
+    def test_with_the_documented_override_a_changed_url_reaches_the_worker(self):
+        manual = (TOOLS / "docs/production.md").read_text()
+        self.given()
+        worker = self.start_unit("shell = true\nverbose\n", override=re.findall(r"(?m)^Environment=(.*)", manual))
+        self.hear(worker, "working on")
+        pathlib.Path(self.folder.name, "url").write_text(self.broker.replace(":guest@", ":other@"))
+        self.hear(worker, "the new credentials")
 
     def test_the_drain_timeout_of_the_file_counts(self):
         gate = Gate(self.folder.name)

@@ -59,6 +59,13 @@ class Cost(SideJobCase):
         self.assertEqual(self.start_behind_proxy(self.queue, "cat").stdout.read(4), b"task")
         self.assertEqual(set(self.proxy.refusals), {f"NOT_FOUND - no exchange '{self.queue}.paused' in vhost '/'"})
 
+    def test_a_worker_without_a_roll_call_can_check_for_a_pause_only_once(self):
+        self.produce("5", "0")  # longer than the usual interval
+        worker = self.start_behind_proxy("--must-exist", "--pause-check", "never", "--max-tasks", "2", self.queue,
+                                         "sleep", "{}")
+        self.finish(worker, 0)
+        self.assertEqual(sum(".paused" in each for each in self.proxy.refusals), 1)
+
 
 class BrokenServices(SideJobCase):
     """The services of one queue fail, and then hang, while the tasks of another are retried and reply."""

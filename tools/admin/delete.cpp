@@ -102,13 +102,13 @@ std::string render_parts(const status::queue_status& of, const state_queues& sta
 }
 
 /// True if the queue is missing, or the user may not configure it.
-bool is_out_of_reach(const error& why, const std::string& queue, const carrier& by) {
+bool is_out_of_reach(const error& why, const std::string& queue, const control_channel& by) {
     return (is_channel_error(why) && !is_away(why)) ||
            (why.code() == reply_code::internal_error && refusal_may_overflow(queue, by.broker()));
 }
 
 /// False also if the user may not delete that queue, or if it only has the same name.
-asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status& of) {
+asio::awaitable<bool> has_schedule_queue(control_channel& by, const status::queue_status& of) {
     const std::string name = schedule_queue_of(of.queue);
     if (name.size() > short_string_size_max)
         co_return false;
@@ -127,7 +127,7 @@ asio::awaitable<bool> has_schedule_queue(carrier& by, const status::queue_status
 }
 
 /// A limit also shows workers that have no roll call, or that serve other queues.
-asio::awaitable<void> find_limit(carrier& by, limit_queues limit, state_queues& out) {
+asio::awaitable<void> find_limit(control_channel& by, limit_queues limit, state_queues& out) {
     const side_channel on(by);
     const std::vector<planned_queue> planned = limit.all();
     std::vector<std::string> found;
@@ -150,7 +150,8 @@ asio::awaitable<void> find_limit(carrier& by, limit_queues limit, state_queues& 
     out.of_limits.insert(out.of_limits.end(), found.begin(), found.end());
 }
 
-asio::awaitable<state_queues> find_state_queues(carrier& by, const status::queue_status& of) {
+asio::awaitable<state_queues> find_state_queues(control_channel& by,
+                                                const status::queue_status& of) {
     state_queues result;
     if (of.problem && of.state != status::queue_state::missing)
         co_return result;
@@ -201,7 +202,7 @@ std::uint64_t task_count_of(const status::queue_status& of) {
     return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
 }
 
-asio::awaitable<std::optional<advice>> check_for_owner(carrier& by, std::string queue) {
+asio::awaitable<std::optional<advice>> check_for_owner(control_channel& by, std::string queue) {
     const std::string owner = owner_of(queue);
     if (owner.empty())
         co_return std::nullopt;
@@ -240,7 +241,7 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connec
 }
 
 /// A declaration needs the same permission as a deletion, and fails before anything is lost.
-asio::awaitable<void> require_deletable(carrier& by, std::string queue) {
+asio::awaitable<void> require_deletable(control_channel& by, std::string queue) {
     const planned_queue existing(queue, table{});
     try {
         co_await declare(by, existing);
@@ -250,19 +251,20 @@ asio::awaitable<void> require_deletable(carrier& by, std::string queue) {
     }
 }
 
-asio::awaitable<void> delete_one(carrier& by, std::string queue) {
+asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
     const spec::queue::delete_ order{.queue = queue};
     co_await by.request(order);
 }
 
 /// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
 /// missing queue.
-asio::awaitable<void> delete_work_queue(session& run, carrier& by, const status::queue_status& of) {
-    co_await by.rest(); // connections may be limited
-    const client on = co_await browse::open_client(run.executor(), run.broker());
+asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
+                                        const status::queue_status& of) {
+    co_await by.disconnect(); // connections may be limited
+    const client on = co_await run.pool().open_main();
     const std::set<std::string> leases =
         co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
-    co_await browse::close_client(on);
+    co_await run.pool().disconnect(purpose::main);
     for (const std::string& each : leases)
         co_await delete_one(by, each);
     for (const auto& each : of.retry_queues)
@@ -301,12 +303,12 @@ asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::stri
 }
 
 /// Deletes the failed tasks of this queue, and the failed queue unless others use it.
-asio::awaitable<int> delete_failed_queue(session& run, carrier& by, const status::queue_status& of,
-                                         failed_counts& counts) {
+asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
+                                         const status::queue_status& of, failed_counts& counts) {
     const std::string name = failed_queue_of(of.queue);
     if (of.failed != 0U) {
-        co_await by.rest();
-        browse::queue_pass pass(run.executor(), run.broker(), run.log());
+        co_await by.disconnect();
+        browse::queue_pass pass(run.pool(), run.log());
         const browse::pass_plan plan{.queue = name,
                                      .on_alarm = browse::alarm_rule::requeue,
                                      .visit =
@@ -327,7 +329,7 @@ asio::awaitable<int> delete_failed_queue(session& run, carrier& by, const status
     co_return to_int(exit_code::ok);
 }
 
-asio::awaitable<int> delete_parts(session& run, carrier& by, const status::queue_status& of,
+asio::awaitable<int> delete_parts(session& run, control_channel& by, const status::queue_status& of,
                                   const state_queues& state) {
     const std::vector<text_row> parts = parts_of(of);
     for (const text_row& each : parts)
@@ -357,7 +359,7 @@ asio::awaitable<int> delete_parts(session& run, carrier& by, const status::queue
 
 asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
                                   std::vector<std::string> names, const delete_options& options) {
-    carrier& by = reader.connection();
+    control_channel& by = reader.connection();
     std::optional<advice> obstacle = co_await check_for_owner(by, names.front());
     if (obstacle)
         co_return run.fail(*obstacle);
@@ -399,9 +401,8 @@ int run_delete(const invocation& call) {
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
         run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
-    status::status_reader reader(run.executor(), run.broker(),
-                                 status::with_usual_retries(options.reader));
-    return run.run(delete_queue(run, reader, *queues, options), [&] { reader.close(); });
+    status::status_reader reader(run.pool(), status::with_usual_retries(options.reader));
+    return run.run(delete_queue(run, reader, *queues, options));
 }
 
 command_table delete_table() {

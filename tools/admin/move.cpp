@@ -90,26 +90,23 @@ class mover {
           options_(options),
           from_(std::move(from)),
           target_(target),
-          pass_(run.executor(), run.broker(), run.log()) {}
+          pass_(run.pool(), run.log()) {}
 
     asio::awaitable<int> move() {
         std::optional<queue_type> new_type;
         if (options_.shared.create)
             new_type = options_.shared.type;
-        const client source = co_await browse::open_client(session_.executor(), session_.broker());
-        const client shared = options_.has_target_broker() ? client() : source;
+        const client source = co_await session_.pool().open_main();
         try {
-            co_await target_.open(shared, new_type);
+            co_await target_.open(new_type);
         } catch (const error& fault) {
             advice problem = advise(fault, target_.context());
-            if (fault.code() == reply_code::not_found && !is_away(fault))
+            if (is_missing(fault))
                 problem.remedy = "check the name, or add --create";
             problem_ = problem;
         }
-        if (problem_) {
-            co_await browse::close_client(source);
+        if (problem_)
             co_return session_.fail(*problem_);
-        }
         int exit_status =
             co_await pass_over(session_, source, pass_, make_plan(), requeue_foreign_messages);
         target_.close();
@@ -161,7 +158,7 @@ class mover {
     }
 
     asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
-        carrier& by = target_.outlet();
+        control_channel& by = target_.outlet();
         co_await by.ready();
         spec::basic::properties properties = task->message.properties();
         table headers(task->message.headers());
@@ -240,8 +237,7 @@ class mover {
     }
 
     asio::awaitable<void> report_remaining_tasks() {
-        status::status_reader reader(session_.executor(), session_.broker(),
-                                     status::with_usual_retries(options_.reader));
+        status::status_reader reader(session_.pool(), status::with_usual_retries(options_.reader));
         const std::vector<std::string> names(1, from_);
         std::vector<status::queue_status> found(1);
         try {
@@ -249,7 +245,6 @@ class mover {
         } catch (const error& fault) {
             session_.log().detail(fault.what());
         }
-        reader.close();
         const status::queue_status& left = found.front();
         reporter& log = session_.log();
         if (const std::string held = status::describe_held_tasks(left); !held.empty())
@@ -292,11 +287,11 @@ int run_move(const invocation& call) {
     if (from == to && !options.has_target_broker())
         throw usage_error("FROM and TO are the same queue; for another broker, give --to-url");
     session run(call, options.shared);
-    move_target target(run,
-                       options.has_target_broker()
-                           ? resolve(options.target, call.command, "--to-url")
-                           : run.broker(),
-                       to, options.checks);
+    std::optional<connection_pool> other_broker;
+    if (options.has_target_broker())
+        other_broker.emplace(run.executor(), resolve(options.target, call.command, "--to-url"),
+                             options.target.url_file, run.log());
+    move_target target(run, other_broker ? *other_broker : run.pool(), to, options.checks);
     mover tasks(run, options, from, target);
     return run.run(tasks.move(), [&] { target.close(); });
 }

@@ -27,58 +27,51 @@ constexpr std::chrono::seconds room_wait_max{3};
 constexpr std::chrono::milliseconds length_pause{100};
 constexpr int length_read_count_max = 10;
 
-connect_options with_alarm_reports(connect_options to, reporter& log) {
-    to.on_blocked = [&log](bool is_blocked, std::string_view reason) {
-        log.warning(describe_blocked(is_blocked, reason));
-    };
-    return to;
-}
-
 } // namespace
 
-move_target::move_target(session& run, connect_options to, std::string queue, target_checks checks)
+move_target::move_target(session& run, connection_pool& pool, std::string queue,
+                         target_checks checks)
     : session_(run),
       queue_(std::move(queue)),
-      context_(make_advice_context(run.log().tool(), to, queue_)),
-      by_(run.executor(), to),
-      outlet_(run.executor(), with_alarm_reports(std::move(to), run.log())),
+      context_(make_advice_context(run.log().tool(), pool.broker(), queue_)),
+      by_(pool),
+      outlet_(pool, purpose::copies),
       is_unchecked_(checks.are_skipped && !checks.stops_in_doubt),
-      stops_in_doubt_(checks.stops_in_doubt) {}
+      stops_in_doubt_(checks.stops_in_doubt) {
+    pool.on_blocked(purpose::copies, [&run](bool is_blocked, std::string_view reason) {
+        run.log().warning(describe_blocked(is_blocked, reason));
+    });
+}
 
-asio::awaitable<void> move_target::open(client on, std::optional<queue_type> new_type) {
-    if (!on) {
-        own_client_ = co_await browse::open_client(session_.executor(), by_.broker());
-        on = own_client_;
-    }
-    for (carrier* const each : {&by_, &outlet_})
-        each->on_connection_limit([on] { return on; });
+asio::awaitable<void> move_target::open(std::optional<queue_type> new_type) {
+    if (!by_.pool().main())
+        co_await by_.pool().open_main();
     co_await by_.ready();
-    bool is_missing = false;
+    bool is_absent = false;
     try {
         co_await read_length();
     } catch (const error& fault) {
         // A user may be allowed to publish to a queue without being allowed to count its tasks.
         may_count_ = fault.code() != reply_code::access_refused;
-        is_missing = fault.code() == reply_code::not_found && !is_away(fault);
-        if (may_count_ && !(is_missing && new_type))
+        is_absent = is_missing(fault);
+        if (may_count_ && !(is_absent && new_type))
             throw;
     }
-    if (is_missing && new_type) {
+    if (is_absent && new_type) {
         const planned_queue plan = plan_work_queue(queue_, *new_type, failed_queue_of(queue_));
         co_await create_failed_queue(by_, failed_queue_of(queue_));
         co_await declare(by_, plan);
     }
     if (may_count_ && !is_unchecked_) {
-        co_await inspect(on);
+        co_await inspect(by_.pool().main());
         co_await look_for_workers();
     }
 }
 
 void move_target::close() {
-    by_.close();
-    outlet_.close();
-    if (const client own = std::exchange(own_client_, {}))
-        own.close(asio::detached);
+    by_.release();
+    if (&by_.pool() != &session_.pool())
+        by_.pool().close();
 }
 
 asio::awaitable<void> move_target::inspect(client on) {

@@ -27,11 +27,10 @@ struct target_checks {
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error.
 class move_target {
   public:
-    move_target(session& run, connect_options to, std::string queue, target_checks checks);
+    move_target(session& run, connection_pool& pool, std::string queue, target_checks checks);
 
-    /// Checks that the queue exists, or creates it if there is a `new_type`. `on` is a client of
-    /// the target's broker, or null.
-    asio::awaitable<void> open(client on, std::optional<queue_type> new_type);
+    /// Checks that the queue exists, or creates it if there is a `new_type`.
+    asio::awaitable<void> open(std::optional<queue_type> new_type);
     /// Returns how many tasks the group may have; 0 if no further task is safe.
     asio::awaitable<std::uint32_t> start_group();
     advice explain_lack_of_room() const;
@@ -40,7 +39,8 @@ class move_target {
 
     const std::string& name() const { return queue_; }
     const advice_context& context() const { return context_; }
-    carrier& outlet() { return outlet_; }
+    control_channel& outlet() { return outlet_; }
+    /// Closes the connections, if they lead to another broker than the session's.
     void close();
 
   private:
@@ -55,10 +55,9 @@ class move_target {
     session& session_;
     std::string queue_;
     advice_context context_;
-    carrier by_;               // for questions, which an alarm would block on the outlet
-    carrier outlet_;           // for tasks
-    std::uint32_t length_ = 0; // before the group
-    client own_client_;
+    control_channel by_;                  // for questions, which an alarm would block on the outlet
+    control_channel outlet_;              // for tasks
+    std::uint32_t length_ = 0;            // before the group
     std::uint32_t length_max_ = 1;        // that it has held; every queue holds one task
     std::optional<std::int64_t> limit_;   // as declared
     std::chrono::milliseconds waited_{0}; // for room

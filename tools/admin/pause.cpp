@@ -82,7 +82,8 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
 
 /// For a queue whose roll call is impossible, as it is at a limit on connections. Its workers read
 /// the marker when they declare the queue of the roll call again.
-asio::awaitable<void> announce_without_roll_call(reporter& log, carrier& by, std::string queue) {
+asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& by,
+                                                 std::string queue) {
     const std::string address = roll_call_queue_of(queue);
     const spec::queue::delete_ request{.queue = address};
     try {
@@ -127,8 +128,8 @@ int run_change(const invocation& call, bool pauses) {
     if (!queues)
         return to_int(exit_code::ok);
     session run(call, options.shared);
-    status::status_reader reader(run.executor(), run.broker(), options.reader);
-    return run.run(change_pause(run, reader, *queues, pauses), [&] { reader.close(); });
+    status::status_reader reader(run.pool(), options.reader);
+    return run.run(change_pause(run, reader, *queues, pauses));
 }
 
 } // namespace

@@ -138,7 +138,7 @@ int run_peek(const invocation& call) {
     if (!queues)
         return to_int(exit_code::ok);
     session run(call, options.shared);
-    browse::queue_pass pass(run.executor(), run.broker(), run.log());
+    browse::queue_pass pass(run.pool(), run.log());
     peek_result result;
     const browse::pass_plan plan{
         .queue = queues->front(),

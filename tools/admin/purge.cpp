@@ -62,7 +62,7 @@ std::string spell_selection(const purge_options& options, status::count ready,
                        parts.size() > 1 ? " and " : "", parts.back());
 }
 
-asio::awaitable<std::uint64_t> purge_queues(carrier& by, std::vector<std::string> queues) {
+asio::awaitable<std::uint64_t> purge_queues(control_channel& by, std::vector<std::string> queues) {
     std::uint64_t count = 0;
     for (const std::string& each : queues) {
         const spec::queue::purge order{.queue = each};
@@ -135,8 +135,8 @@ int run_purge(const invocation& call) {
     session run(call, options.shared);
     if (options.takes_waiting)
         options.reader = status::with_usual_retries(options.reader);
-    status::status_reader reader(run.executor(), run.broker(), options.reader);
-    return run.run(purge(run, reader, options, *queues), [&] { reader.close(); });
+    status::status_reader reader(run.pool(), options.reader);
+    return run.run(purge(run, reader, options, *queues));
 }
 
 command_table purge_table() {

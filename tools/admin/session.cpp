@@ -77,7 +77,8 @@ std::vector<help_row> with_usual_statuses(std::vector<help_row> own) {
 session::session(const invocation& call, const shared_options& shared)
     : broker_(resolve(shared, call.command)),
       console_(call.tool, shared, broker_),
-      strand_(asio::make_strand(asio::any_io_executor(console_.io.get_executor()))) {}
+      strand_(asio::make_strand(asio::any_io_executor(console_.io.get_executor()))),
+      pool_(strand_, broker_, shared.url_file, console_.says) {}
 
 int session::run(asio::awaitable<int> work, const std::function<void()>& clean_up) {
     int exit_status = 0;
@@ -87,6 +88,7 @@ int session::run(asio::awaitable<int> work, const std::function<void()>& clean_u
         exit_status = result;
         if (clean_up)
             clean_up();
+        pool_.close();
         log().line().detach();
     });
     console_.io.run();

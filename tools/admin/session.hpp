@@ -40,7 +40,7 @@ class session {
     session(const invocation& call, const shared_options& shared);
 
     /// Returns the exit status of `work`, or that of its taskwire::error, which it reports.
-    /// `clean_up` then closes the connections.
+    /// It then calls `clean_up`, and closes the connections.
     int run(asio::awaitable<int> work, const std::function<void()>& clean_up = {});
 
     /// Call it before the first request that changes something. If the broker then stops answering,
@@ -51,6 +51,7 @@ class session {
 
     const connect_options& broker() const { return broker_; }
     const strand& executor() const { return strand_; }
+    connection_pool& pool() { return pool_; }
     reporter& log() { return console_.says; }
     advice_context context(const std::string& queue) const;
     /// Reports it, and returns its exit status.
@@ -62,6 +63,7 @@ class session {
     connect_options broker_;
     console console_;
     strand strand_;
+    connection_pool pool_;
     std::string doubt_;
 };
 

@@ -59,8 +59,8 @@ int run_status(const invocation& call) {
     if (!queues)
         return to_int(exit_code::ok);
     session run(call, options.shared);
-    status::status_reader reader(run.executor(), run.broker(), options.reader);
-    return run.run(show_status(run, reader, *queues, options.is_json), [&] { reader.close(); });
+    status::status_reader reader(run.pool(), options.reader);
+    return run.run(show_status(run, reader, *queues, options.is_json));
 }
 
 command_table status_table() {

@@ -54,7 +54,7 @@ class live_view {
         : session_(run),
           options_(options),
           queues_(std::move(queues)),
-          reader_(run.executor(), run.broker(), options.reader),
+          reader_(run.pool(), options.reader),
           signals_(run.executor()),
           next_sample_(run.executor()) {
         state_.broker = run.context({}).hosts;

@@ -88,7 +88,7 @@ class waiter {
         : session_(run),
           options_(options),
           names_(std::move(names)),
-          reader_(run.executor(), run.broker(), options.reader),
+          reader_(run.pool(), options.reader),
           next_sample_(run.executor()),
           deadline_(run.executor()) {}
 

@@ -24,7 +24,8 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
 }
 
 /// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
-asio::awaitable<bool> is_our_failed_queue(carrier& by, std::string name, broker_version version) {
+asio::awaitable<bool> is_our_failed_queue(control_channel& by, std::string name,
+                                          broker_version version) {
     std::optional<queue_counts> counts;
     try {
         counts = co_await read_counts(by, name);
@@ -50,7 +51,8 @@ bool is_failed_queue_name(const std::string& name) {
     return name.ends_with(failed_queue_of(""));
 }
 
-asio::awaitable<bool> is_used_by_taskwire(carrier& by, std::string queue, broker_version version) {
+asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue,
+                                          broker_version version) {
     const std::string roll_call = roll_call_queue_of(queue);
     const std::string failed = is_failed_queue_name(queue) ? queue : failed_queue_of(queue);
     const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
@@ -67,7 +69,7 @@ asio::awaitable<bool> is_used_by_taskwire(carrier& by, std::string queue, broker
 }
 
 /// Fills in `source`. Returns why the queue must not be read, if so.
-asio::awaitable<std::optional<advice>> examine_source(client on, carrier& by,
+asio::awaitable<std::optional<advice>> examine_source(client on, control_channel& by,
                                                       source_queue& source) {
     const std::string& queue = source.name;
     std::optional<queue_counts> counts = queue_counts{};
@@ -173,8 +175,7 @@ asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass
     std::optional<advice> problem;
     try {
         if (!on)
-            on = co_await browse::open_client(run.executor(), run.broker());
-        pass.copies().on_connection_limit([on] { return on; });
+            on = co_await run.pool().open_main();
         problem = co_await read_source(on, pass, plan, adapt);
     } catch (const error& fault) {
         const advice_context context = run.context(plan.queue);
@@ -185,7 +186,7 @@ asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass
     }
     int exit_status = problem ? run.fail(*problem) : 0;
     pass.copies().close();
-    co_await browse::close_client(on);
+    co_await run.pool().disconnect(purpose::main);
     if (pass.signal() != 0)
         exit_status =
             pass.signal() == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);

@@ -5,12 +5,10 @@
 #include <units/size.hpp>
 
 #include <taskwire/asio.hpp>
-#include <taskwire/proto/refusal.hpp>
 
 #include <asio/error.hpp>
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -18,217 +16,163 @@ namespace taskwire::tools {
 
 namespace {
 
-bool contains(std::string_view text, std::string_view part) {
-    return text.find(part) != std::string_view::npos;
-}
-
-/// "NOT_FOUND - no queue 'q'" -> "no queue 'q'": the code's name adds nothing.
-std::string_view without_code_name(std::string_view text) {
-    const std::size_t dash = text.find(" - ");
-    const bool is_name = dash != std::string_view::npos &&
-                         std::all_of(text.begin(), text.begin() + dash,
-                                     [](char c) { return (c >= 'A' && c <= 'Z') || c == '_'; });
-    return is_name ? text.substr(dash + 3) : text;
-}
-
-/// The name between `before` and `after`: in "no queue 'it's mine' in vhost '/'". It may hold
-/// quotes. If `after` is missing, it ends at the last one.
-std::string name_between(std::string_view text, std::string_view before,
-                         std::string_view after = "' in vhost") {
-    const std::size_t at = text.find(before);
-    if (at == std::string_view::npos)
-        return {};
-    text.remove_prefix(at + before.size());
-    return std::string{text.substr(0, std::min(text.find(after), text.rfind('\'')))};
-}
-
-advice on_not_found(std::string_view text, const advice_context& context) {
-    if (proto::may_pass_when_restoring({reply_code::not_found, std::string(text), true, {}})) {
-        const std::string queue = name_between(text, "queue '");
-        return {
-            fmt::format("the node of queue '{}' is down", queue.empty() ? context.queue : queue),
-            "start that node; a quorum queue needs a majority of its nodes",
-            exit_code::unavailable};
-    }
-    if (const std::string exchange = name_between(text, "no exchange '"); !exchange.empty())
-        return {fmt::format("exchange '{}' does not exist", exchange),
-                "declare it first; taskwire creates queues, but not exchanges",
-                exit_code::configuration};
-    std::string queue = name_between(text, "no queue '");
-    if (queue.empty())
-        queue = context.queue;
-    return {
-        fmt::format("queue '{}' does not exist", queue),
-        fmt::format("start a worker first, or create it: taskwire producer --create {} </dev/null",
-                    shell_operands({queue})),
-        exit_code::configuration};
-}
-
-/// `words` end like "queue limit in vhost 'v' (100) is reached", or "in cluster (100)".
-advice on_queue_limit(std::string_view words, const advice_context& context) {
-    const std::string_view limit = words.substr(words.rfind("queue limit in "));
-    const std::string vhost = name_between(limit, "vhost '", "' (");
-    const std::uint64_t count_max = number_after(limit, " (").value_or(0);
-    const bool is_for_vhost = limit.find("vhost '") != std::string_view::npos;
+advice on_queue_limit(const refusal_details& found, const advice_context& context) {
+    const std::uint64_t limit = found.limit.value_or(0);
+    const bool is_for_vhost = !found.owner.empty();
     const std::string where =
-        is_for_vhost ? fmt::format("vhost '{}'", vhost) : std::string{"the cluster"};
+        is_for_vhost ? fmt::format("vhost '{}'", found.owner) : std::string{"the cluster"};
     const std::string raise =
         is_for_vhost ? fmt::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')",
-                                   vhost_option(vhost), 2 * count_max)
+                                   vhost_option(found.owner), 2 * limit)
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
-    return {fmt::format("cannot create queue '{}': {} may have no more than {}",
-                        name_between(words, "queue '", "': queue limit"), where, count_max),
+    return {fmt::format("cannot create queue '{}': {} may have no more than {}", found.name, where,
+                        limit),
             fmt::format("delete unused queues (for retry queues: taskwire topology --prune {}), or "
                         "raise the limit: {}",
                         shell_operands({context.queue}), raise),
             exit_code::configuration};
 }
 
-/// `words` are like "number of channels opened for user 'app' has reached the maximum allowed user
-/// limit of (2)", or "opened on node 'rabbit@mq1'". From RabbitMQ 4.3.2 on, the number has no
-/// parentheses.
-advice on_channel_limit(std::string_view words) {
-    const std::uint64_t limit =
-        number_after(words, contains(words, "limit of (") ? "limit of (" : "limit of ").value_or(0);
-    const std::string user = name_between(words, "for user '", "' has reached");
-    if (user.empty())
-        return {fmt::format("node '{}' allows no more than {} channels",
-                            name_between(words, "on node '", "' has reached"), limit),
+advice on_channel_limit(const refusal_details& found) {
+    if (!found.limit)
+        return {found.words, "raise channel_max in rabbitmq.conf", exit_code::unavailable};
+    if (found.owner.empty())
+        return {fmt::format("node '{}' allows no more than {} channels", found.name, *found.limit),
                 "close some, or raise channel_max_per_node in rabbitmq.conf",
                 exit_code::unavailable};
-    return {fmt::format("user '{}' may open no more than {} channels", user, limit),
-            fmt::format("a worker with one queue needs --jobs + 1 channels in normal operation, "
-                        "and more at times; to raise the limit: rabbitmqctl set_user_limits {}",
-                        shell_operands({user, fmt::format(R"({{"max-channels":{}}})", 2 * limit)})),
+    return {fmt::format("user '{}' may open no more than {} channels", found.owner, *found.limit),
+            "to raise the limit: rabbitmqctl set_user_limits " +
+                shell_operands(
+                    {found.owner, fmt::format(R"({{"max-channels":{}}})", 2 * *found.limit)}),
             exit_code::unavailable};
 }
 
-advice on_precondition(std::string_view text, const advice_context& context) {
-    const std::string_view words = without_code_name(text);
-    if (contains(text, "queue limit in ") && !contains(text, "inequivalent arg"))
-        return on_queue_limit(words, context);
-    if (contains(text, "inequivalent arg"))
-        return {fmt::format("queue '{}' exists with different arguments: {}",
-                            name_between(text, "queue '"), words),
-                "use it without --create, or delete it so that it is created again",
-                exit_code::configuration};
-    if (contains(text, "delivery acknowledgement")) {
-        const auto limit_ms = number_after(text, "Timeout value used: ");
-        const std::string allowed =
-            limit_ms ? fmt::format(" than the {} that the broker allows",
-                                   format_duration(std::chrono::milliseconds(*limit_ms)))
-                     : " than the broker allows";
-        std::string remedy = "raise consumer_timeout on the broker";
-        if (context.tool.ends_with("worker"))
-            remedy = fmt::format("set --ack-deadline to {}, {}, or give --timeout",
-                                 limit_ms ? spell_duration(std::chrono::milliseconds(*limit_ms))
-                                          : "the broker's limit",
-                                 remedy);
-        return {fmt::format("a task ran longer{}; it has been requeued", allowed), remedy,
-                exit_code::temporary};
+advice on_ack_timeout(std::optional<std::uint64_t> limit_ms, const advice_context& context) {
+    const std::string allowed =
+        limit_ms ? fmt::format(" than the {} that the broker allows",
+                               format_duration(std::chrono::milliseconds(*limit_ms)))
+                 : " than the broker allows";
+    std::string remedy = "raise consumer_timeout on the broker";
+    if (context.tool.ends_with("worker"))
+        remedy = fmt::format("set --ack-deadline to {}, {}, or give --timeout",
+                             limit_ms ? spell_duration(std::chrono::milliseconds(*limit_ms))
+                                      : "the broker's limit",
+                             remedy);
+    return {fmt::format("a task ran longer{}; it has been requeued", allowed), remedy,
+            exit_code::temporary};
+}
+
+std::optional<advice> on_refused_request(const refusal_details& found,
+                                         const advice_context& context) {
+    const std::string& name = found.name.empty() ? context.queue : found.name;
+    switch (found.kind) {
+    case refusal_kind::no_queue:
+        return advice{
+            fmt::format("queue '{}' does not exist", name),
+            fmt::format(
+                "start a worker first, or create it: taskwire producer --create {} </dev/null",
+                shell_operands({name})),
+            exit_code::configuration};
+    case refusal_kind::no_exchange:
+        return advice{fmt::format("exchange '{}' does not exist", name),
+                      "declare it first; taskwire creates queues, but not exchanges",
+                      exit_code::configuration};
+    case refusal_kind::different_queue:
+        return advice{
+            fmt::format("queue '{}' exists with different arguments: {}", name, found.words),
+            "use it without --create, or delete it so that it is created again",
+            exit_code::configuration};
+    case refusal_kind::exclusive_consumer:
+        return advice{fmt::format("queue '{}' has an exclusive consumer", name),
+                      "stop that consumer, or use another queue", exit_code::configuration};
+    case refusal_kind::reserved_name:
+        return advice{found.words, "names that start with 'amq.' are reserved; choose another name",
+                      exit_code::configuration};
+    case refusal_kind::internal_exchange:
+        return advice{found.words, "publish to an exchange that is bound to it",
+                      exit_code::configuration};
+    case refusal_kind::no_permission:
+        return advice{fmt::format("user '{}' has no {} permission for {}", context.user,
+                                  found.permission, name),
+                      fmt::format("its {} pattern must match that name; to see it: rabbitmqctl "
+                                  "list_user_permissions {}",
+                                  found.permission, shell_operands({context.user})),
+                      exit_code::no_permission};
+    case refusal_kind::queue_limit:
+        return on_queue_limit(found, context);
+    case refusal_kind::ack_timeout:
+        return on_ack_timeout(found.limit, context);
+    case refusal_kind::size_limit:
+        if (const auto size = refused_size(found.words); size && found.limit)
+            return advice{
+                fmt::format("a task is {}; the broker accepts {}", format_size(*size),
+                            format_size(*found.limit)),
+                "raise max_message_size on the broker, or skip such tasks with --max-size",
+                exit_code::failed_tasks};
+        [[fallthrough]];
+    default:
+        return std::nullopt;
     }
-    if (contains(text, "larger than")) {
-        const auto size = number_after(text, "message size ");
-        const auto limit = number_after(text, "max size ");
-        if (size && limit)
-            return {fmt::format("a task is {}; the broker accepts {}", format_size(*size),
-                                format_size(*limit)),
-                    "raise max_message_size on the broker, or skip such tasks with --max-size",
-                    exit_code::failed_tasks};
-    }
-    return {fmt::format("the broker refused: {}", words), {}, exit_code::configuration};
 }
 
-/// RabbitMQ 4 names the right: "write access to ...". For older ones we know what the tools do with
-/// exchanges and queues.
-std::string_view refused_right(std::string_view words, method_id method) {
-    for (const std::string_view right : {"configure", "write", "read"})
-        if (words.starts_with(right))
-            return right;
-    if (method == spec::queue::bind::id) // rabbit_channel.erl, binding_action
-        return contains(words, "access to queue '") ? "write" : "read";
-    if (method == spec::exchange::declare::id || method == spec::exchange::delete_::id)
-        return "configure";
-    if (contains(words, "exchange '"))
-        return "write";
-    return method == spec::queue::declare::id ? "configure" : "read";
-}
-
-/// `words` are like "access to queue 'q' in vhost '/' refused for user 'app'".
-advice on_missing_right(std::string_view words, method_id method, const advice_context& context) {
-    const std::string_view right = refused_right(words, method);
-    const std::string_view what = words.substr(words.find("access to ") + 10);
-    return {fmt::format("user '{}' has no {} permission for {}", context.user, right,
-                        what.substr(0, what.find(" refused for user"))),
-            fmt::format("its {} pattern must match that name; to see it: rabbitmqctl "
-                        "list_user_permissions {}",
-                        right, shell_operands({context.user})),
-            exit_code::no_permission};
-}
-
-advice on_access_refused(std::string_view text, method_id method, const advice_context& context) {
-    const std::string_view words = without_code_name(text);
-    if (contains(words, "access to ") && contains(words, " refused for user"))
-        return on_missing_right(words, method, context);
-    if (contains(words, "exclusive use"))
-        return {fmt::format("queue '{}' has an exclusive consumer", name_between(words, "queue '")),
-                "stop that consumer, or use another queue", exit_code::configuration};
-    if (contains(words, "reserved prefix"))
-        return {std::string(words),
-                "names that start with 'amq.' are reserved; choose another name",
-                exit_code::configuration};
-    if (contains(words, "internal exchange"))
-        return {std::string(words), "publish to an exchange that is bound to it",
-                exit_code::configuration};
-    return {fmt::format("user '{}': {}", context.user, words), {}, exit_code::no_permission};
-}
-
-advice on_not_allowed(std::string_view text, const advice_context& context) {
-    if (contains(text, "not found"))
+advice on_not_allowed(const refusal_details& found, const advice_context& context) {
+    switch (found.kind) {
+    case refusal_kind::no_vhost:
         return {
             fmt::format("no vhost '{}'", context.vhost),
             fmt::format("the default vhost is written %2f; create one: rabbitmqctl add_vhost {}",
                         shell_operands({context.vhost})),
             exit_code::no_permission};
-    if (contains(text, channel_limit_text) && contains(text, "limit of "))
-        return on_channel_limit(without_code_name(text));
-    if (contains(text, "limit"))
-        return {std::string(without_code_name(text)), "close connections, or raise the limit",
-                exit_code::unavailable};
-    if (contains(text, "access to vhost"))
+    case refusal_kind::channel_limit:
+        return on_channel_limit(found);
+    case refusal_kind::connection_limit:
+        return {found.words, "close connections, or raise the limit", exit_code::unavailable};
+    case refusal_kind::no_vhost_permission:
         return {fmt::format("user '{}' may not use vhost '{}'", context.user, context.vhost),
                 fmt::format("to grant it all permissions: rabbitmqctl set_permissions {} {}",
                             vhost_option(context.vhost),
                             shell_operands({context.user, ".*", ".*", ".*"})),
                 exit_code::no_permission};
-    return {std::string(without_code_name(text)), {}, exit_code::no_permission};
+    default:
+        return {found.words, {}, exit_code::no_permission};
+    }
 }
 
-advice on_reply_code(reply_code code, std::string_view text, const advice_context& context) {
-    switch (code) {
+advice on_reply_code(const close_reason& why, const advice_context& context) {
+    const refusal_details found = parse_refusal(why);
+    if (auto known = on_refused_request(found, context))
+        return *std::move(known);
+    const std::string& queue = found.name.empty() ? context.queue : found.name;
+    switch (static_cast<reply_code>(why.code.value())) {
     case reply_code::not_found:
-        return on_not_found(text, context);
+        if (found.kind == refusal_kind::node_down)
+            return {fmt::format("the node of queue '{}' is down", queue),
+                    "start that node; a quorum queue needs a majority of its nodes",
+                    exit_code::unavailable};
+        return {fmt::format("cannot know whether queue '{}' exists: {}", queue, found.words),
+                "check the broker's log", exit_code::unavailable};
     case reply_code::precondition_failed:
-        return on_precondition(text, context);
+        return {"the broker refused: " + found.words, {}, exit_code::configuration};
     case reply_code::access_refused:
-        return on_access_refused(text, {}, context);
+        return {
+            fmt::format("user '{}': {}", context.user, found.words), {}, exit_code::no_permission};
     case reply_code::not_allowed:
-        return on_not_allowed(text, context);
+        return on_not_allowed(found, context);
     case reply_code::resource_locked:
         return {fmt::format("queue '{}' is exclusive to another connection", context.queue),
                 "use another queue, or close that connection", exit_code::configuration};
     case reply_code::no_route:
-        return {std::string(without_code_name(text)), {}, exit_code::failed_tasks};
+        return {found.words, {}, exit_code::failed_tasks};
     case reply_code::connection_forced:
-        return {fmt::format("the broker at {} closed the connection: {}", context.hosts,
-                            without_code_name(text)),
-                "the broker is shutting down, or an operator closed the connection",
-                exit_code::unavailable};
+        return {
+            fmt::format("the broker at {} closed the connection: {}", context.hosts, found.words),
+            "the broker is shutting down, or an operator closed the connection",
+            exit_code::unavailable};
     default:
-        return {fmt::format("{}: {}", context.hosts,
-                            text.empty() ? std::error_code{code}.message() : std::string(text)),
-                {},
-                exit_code::unavailable};
+        return {
+            fmt::format("{}: {}", context.hosts, why.text.empty() ? why.code.message() : why.text),
+            {},
+            exit_code::unavailable};
     }
 }
 
@@ -318,6 +262,9 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
         return {fmt::format("the broker at {} did not answer in time", context.hosts),
                 "it may be overloaded, or the node of the queue may be down",
                 exit_code::unavailable};
+    case errc::channels_exhausted:
+        return {"the connection has reached its limit on channels",
+                "raise channel_max in the URL or in rabbitmq.conf", exit_code::unavailable};
     case errc::heartbeat_missed:
         return {fmt::format("the broker at {} has been silent for two heartbeats", context.hosts),
                 "check the network between this machine and the broker", exit_code::unavailable};
@@ -369,7 +316,7 @@ advice_context make_advice_context(std::string tool, const connect_options& to, 
 
 advice advise(std::error_code code, std::string_view text, const advice_context& context) {
     if (code.category() == reply_category())
-        return on_reply_code(static_cast<reply_code>(code.value()), text, context);
+        return on_reply_code({code, std::string(text), !text.empty(), {}}, context);
     if (code.category() == taskwire_category())
         return on_our_code(static_cast<errc>(code.value()), text, context);
     return on_system_code(code, context);
@@ -384,8 +331,8 @@ advice advise(const error& fault, const advice_context& context) {
 }
 
 advice advise(const close_reason& why, const advice_context& context) {
-    if (why.code == reply_code::access_refused)
-        return on_access_refused(why.text, why.method, context);
+    if (why.code.category() == reply_category())
+        return on_reply_code(why, context);
     return advise(why.code, why.text, context);
 }
 

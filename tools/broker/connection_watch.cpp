@@ -44,6 +44,7 @@ void connection_watch::on_ended() {
 
 void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
+    refusal_ = explain(event.why);
     is_connected_ = false;
     // A queue that does not answer may cost the connection: that is one trouble.
     is_told_ = is_told_ || is_quiet_ || !away_since_.empty();
@@ -54,7 +55,9 @@ void connection_watch::on(const client_event::lost& event) {
 
 void connection_watch::on(const client_event::waiting& event) {
     const std::string problem = explain(event.why);
-    if (!std::exchange(is_told_, true))
+    const bool is_new_refusal =
+        proto::is_fatal(event.why.code) && std::exchange(refusal_, problem) != problem;
+    if (!std::exchange(is_told_, true) || (is_new_refusal && !is_quiet_))
         say_.warning(fmt::format("{}; trying again{}", problem, for_how_long()));
     else
         say_.detail(fmt::format("{}; next attempt in {}", problem, format_duration(event.pause)));
@@ -96,8 +99,7 @@ void connection_watch::on(const client_event::completed& event) {
 std::string connection_watch::explain_bindings(
     std::span<const client_event::recovered::failure> refusals) const {
     for (const auto& each : refusals)
-        if (each.what.starts_with("queue.bind") &&
-            proto::interruption_of(each.why) != proto::interruption::away)
+        if (each.what.starts_with("queue.bind") && !is_away(to_error(each.why)))
             return "cannot restore --bind: " + printable(advise(each.why, context_).problem);
     return {};
 }

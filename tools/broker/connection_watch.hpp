@@ -19,8 +19,8 @@
 namespace taskwire::tools {
 
 /// A watch on a client's connection. It reports an outage on stderr: once when it begins, however
-/// many attempts there are, and once when it is over. The same for a queue whose node is down,
-/// and for a binding that the client cannot restore.
+/// many attempts there are, if the broker refuses the login, and when it is over. The same for a
+/// queue whose node is down, and for a binding that the client cannot restore.
 /// *Lifetimes*: it must outlive the client's io_context's run; the reporter is borrowed.
 /// *Thread safety*: none; everything on the client's strand.
 class connection_watch {
@@ -78,6 +78,7 @@ class connection_watch {
     advice_context context_;
     std::optional<std::chrono::milliseconds> wait_max_;
     wake_up changed_;
+    std::string refusal_; // the last one that was reported in this outage
     std::string binding_problem_;
     bool is_binding_given_up_ = false; // until the next connection
     std::uint64_t loss_count_ = 0;

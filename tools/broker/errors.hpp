@@ -6,32 +6,87 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
-/// Classifies the broker's errors for code that reacts to them. advice.hpp words them for users.
+/// Classifies the broker's errors. No other file of the tools reads their texts. advice.hpp words
+/// them for users.
 namespace taskwire::tools {
 
-inline constexpr std::string_view channel_limit_text = "number of channels opened";
+enum class refusal_kind {
+    unknown,
+    no_queue,
+    no_exchange,
+    no_vhost,
+    node_down, // of a queue, or it has no leader
+    different_queue,
+    exclusive_consumer,
+    reserved_name,
+    internal_exchange,
+    no_permission,
+    no_vhost_permission,
+    queue_limit,
+    channel_limit,
+    connection_limit,
+    ack_timeout,
+    size_limit,
+};
 
-/// The number that follows `before` in the text of an error.
-std::optional<std::uint64_t> number_after(std::string_view text, std::string_view before);
+/// What an error says. A part that its text lacks is empty.
+struct refusal_details {
+    refusal_kind kind = refusal_kind::unknown;
+    std::string words = {}; // the text without the name of its code
+    /// Of a queue or an exchange; with no_permission "queue 'q' in vhost '/'", and with
+    /// channel_limit the node.
+    std::string name = {};
+    std::string owner = {};      // of a limit: the vhost, or the user
+    std::string permission = {}; // configure, write or read
+    std::optional<std::uint64_t> limit = {};
+};
 
-/// Does nobody answer for this queue, though it is there? Its node is down, and brings it back with
-/// its tasks. RabbitMQ calls that "not found", too, or does not answer in time (since 4.0).
-bool is_away(const error& refusal);
+refusal_details parse_refusal(const close_reason& why);
+refusal_kind kind_of(const error& fault);
+error to_error(const close_reason& why);
+
+/// True only if the broker says that there is no such queue or exchange.
+bool is_missing(const error& fault);
+/// True if nobody answers for a queue that may still be there. RabbitMQ reports a node that is down
+/// as "not found", too, so any "not found" with an unknown text counts.
+bool is_away(const error& fault);
 /// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
 bool is_channel_error(const error& why);
 /// What the error means for a consumer.
 proto::interruption interruption_of(const error& why);
 
-/// The size of a message that the broker refused as too large; nothing if `text` tells of none.
-std::optional<std::uint64_t> refused_size(std::string_view text);
-
 /// True if the broker refused a channel because the user, the node or the connection has too many.
 bool is_channel_limit(const error& fault);
-bool is_over_connection_limit(const error& fault);
+bool is_queue_limit(const error& fault);
+/// True if other credentials could succeed.
+bool is_login_refused(const error& fault);
+/// A basic.get that finds no leader closes the connection, and so fails the other queues' requests.
+bool names_another_queue(const error& fault, const std::string& own);
 
+/// The size of a message that the broker refused as too large; nothing if `text` tells of none.
+std::optional<std::uint64_t> refused_size(std::string_view text);
 /// True if the message itself was refused, so that another try would end the same way.
 bool is_message_refused(const publish_outcome& outcome);
+
+/// `other` is a quorum queue, or a classic queue whose type the broker does not name.
+enum class queue_kind { classic, stream, other, unknown };
+
+/// From the refusal of a consumer with x-stream-offset and x-priority; see read_queue_kind.
+queue_kind parse_queue_kind(std::string_view refusal);
+
+/// The first property in which a declaration differs from the existing queue.
+struct queue_difference {
+    std::string name;                      // of an argument, or "durable" or "auto_delete"
+    std::optional<std::string> value = {}; // the queue's; empty if it has no such argument
+    bool is_cut = false;                   // the text ends before the value
+
+    friend bool operator==(const queue_difference&, const queue_difference&) = default;
+};
+
+/// Returns nothing for any other text. Source: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
+std::optional<queue_difference> parse_difference(std::string_view refusal);
 
 } // namespace taskwire::tools

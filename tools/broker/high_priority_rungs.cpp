@@ -13,8 +13,7 @@ namespace {
 /// True if the broker's answer would be the same the next time.
 bool is_lasting(const error& refusal) {
     return refusal.code() == reply_code::access_refused ||
-           refusal.code() == reply_code::precondition_failed ||
-           (refusal.code() == reply_code::not_found && !is_away(refusal));
+           refusal.code() == reply_code::precondition_failed || is_missing(refusal);
 }
 
 /// True if the queue is there as planned, or if an administrator has declared it for a user who may
@@ -72,7 +71,8 @@ asio::awaitable<void> high_priority_rungs::prepare(client on, std::chrono::milli
     usable_[time] = is_usable;
 }
 
-asio::awaitable<void> high_priority_rungs::prepare(carrier& by, std::chrono::milliseconds time) {
+asio::awaitable<void> high_priority_rungs::prepare(control_channel& by,
+                                                   std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
     const broker_version version = co_await by.version();

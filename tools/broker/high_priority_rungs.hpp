@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <console/reporter.hpp>
 #include <task_format/format.hpp>
 
@@ -27,7 +27,7 @@ class high_priority_rungs {
     /// Finds or declares the rung for `time`, unless it is_prepared().
     /// *Errors*: throws taskwire::error if the broker or the rung is unavailable.
     asio::awaitable<void> prepare(client on, std::chrono::milliseconds time);
-    asio::awaitable<void> prepare(carrier& by, std::chrono::milliseconds time);
+    asio::awaitable<void> prepare(control_channel& by, std::chrono::milliseconds time);
 
     bool is_prepared(std::chrono::milliseconds time) const { return usable_.contains(time); }
     /// The rung has been deleted.

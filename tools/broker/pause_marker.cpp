@@ -20,7 +20,7 @@ asio::awaitable<bool> read_pause(side_channel on, std::string queue) {
     co_return true;
 }
 
-asio::awaitable<void> write_pause(carrier& by, std::string queue, bool is_paused) {
+asio::awaitable<void> write_pause(control_channel& by, std::string queue, bool is_paused) {
     const std::string marker = pause_marker_of(queue);
     if (is_paused) {
         const spec::exchange::declare order{

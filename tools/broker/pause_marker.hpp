@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <broker/side_channel.hpp>
 
 #include <string>
@@ -12,6 +12,6 @@ namespace taskwire::tools {
 /// The broker logs a "no" as an error.
 asio::awaitable<bool> read_pause(side_channel on, std::string queue);
 
-asio::awaitable<void> write_pause(carrier& by, std::string queue, bool is_paused);
+asio::awaitable<void> write_pause(control_channel& by, std::string queue, bool is_paused);
 
 } // namespace taskwire::tools

@@ -111,34 +111,11 @@ bool rules_out_stream(const queue_difference& difference) {
             (!difference.is_cut && difference.value != "stream"));
 }
 
-asio::awaitable<side_channel> shared_channel_of(carrier& by) {
+asio::awaitable<side_channel> shared_channel_of(control_channel& by) {
     co_return side_channel(by);
 }
 
 } // namespace
-
-std::optional<queue_difference> parse_difference(std::string_view refusal) {
-    constexpr std::string_view before_name = "inequivalent arg '";
-    constexpr std::string_view before_value = " but current is ";
-    const std::size_t name_at = refusal.find(before_name);
-    if (name_at == std::string_view::npos)
-        return std::nullopt;
-    const std::string_view rest = refusal.substr(name_at + before_name.size());
-    const std::string name(rest.substr(0, rest.find('\'')));
-
-    const std::size_t value_at = refusal.rfind(before_value);
-    std::string_view value =
-        value_at == std::string_view::npos ? "" : refusal.substr(value_at + before_value.size());
-    if (value == "none")
-        return queue_difference{name};
-    if (value.starts_with("the value "))
-        value = value.substr(0, value.rfind(" of type '"));
-    const std::size_t quote_at = value.find('\'');
-    if (quote_at == std::string_view::npos || !value.substr(quote_at + 1).ends_with('\''))
-        return queue_difference{.name = name, .is_cut = true};
-    return queue_difference{name,
-                            std::string(value.substr(quote_at + 1, value.size() - quote_at - 2))};
-}
 
 asio::awaitable<queue_inspection>
 inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
@@ -158,8 +135,10 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
             result.may_be_stream = false;
         } catch (const error& fault) {
             const bool has_overflowed = fault.code() == reply_code::internal_error && may_overflow;
-            const bool is_at_limit = fault.code() == reply_code::not_allowed;
-            if (!has_overflowed && !is_at_limit && (is_away(fault) || !is_channel_error(fault)))
+            const bool lacks_connection =
+                fault.code() == reply_code::not_allowed || is_login_refused(fault);
+            if (!has_overflowed && !lacks_connection &&
+                (is_away(fault) || !is_channel_error(fault)))
                 throw;
             const auto difference =
                 fault.reason() != nullptr ? parse_difference(fault.reason()->text) : std::nullopt;
@@ -183,7 +162,7 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
     co_return result;
 }
 
-asio::awaitable<queue_inspection> inspect_queue(carrier& by, planned_queue expected) {
+asio::awaitable<queue_inspection> inspect_queue(control_channel& by, planned_queue expected) {
     return inspect_queue([&by] { return shared_channel_of(by); }, std::move(expected), true);
 }
 

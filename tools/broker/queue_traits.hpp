@@ -1,5 +1,6 @@
 #pragma once
 
+#include <broker/errors.hpp>
 #include <broker/side_channel.hpp>
 #include <task_format/format.hpp>
 #include <task_format/queue_traits.hpp>
@@ -10,19 +11,6 @@
 #include <string_view>
 
 namespace taskwire::tools {
-
-/// One difference between a declaration and the existing queue.
-struct queue_difference {
-    std::string name;                      // of an argument, or "durable" or "auto_delete"
-    std::optional<std::string> value = {}; // the queue's; empty if it has no such argument
-    bool is_cut = false;                   // the text ends before the value
-
-    friend bool operator==(const queue_difference&, const queue_difference&) = default;
-};
-
-/// Parses the broker's refusal. Returns nothing for any other text.
-/// Source: RabbitMQ, rabbit_misc.erl, equivalence_fail/4.
-std::optional<queue_difference> parse_difference(std::string_view refusal);
 
 struct queue_inspection {
     queue_traits traits = {};
@@ -41,7 +29,7 @@ struct queue_inspection {
 asio::awaitable<queue_inspection>
 inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
               bool needs_all);
-/// The same on a carrier's channel, for all traits.
-asio::awaitable<queue_inspection> inspect_queue(carrier& by, planned_queue expected);
+/// The same on a control channel's channel, for all traits.
+asio::awaitable<queue_inspection> inspect_queue(control_channel& by, planned_queue expected);
 
 } // namespace taskwire::tools

@@ -17,7 +17,7 @@ asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string 
     try {
         counts = co_await read_queue_counts(temporary, queue);
     } catch (const error& fault) {
-        if (fault.code() != reply_code::not_found || is_away(fault))
+        if (!is_missing(fault))
             throw;
         co_return std::nullopt;
     }
@@ -25,14 +25,14 @@ asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string 
     co_return counts;
 }
 
-asio::awaitable<std::optional<queue_counts>> read_counts(carrier& by, std::string queue) {
+asio::awaitable<std::optional<queue_counts>> read_counts(control_channel& by, std::string queue) {
     const side_channel on(by);
     std::optional<queue_counts> counts;
     try {
         if (queue.size() <= short_string_size_max)
             counts = co_await read_queue_counts(on, queue);
     } catch (const error& fault) {
-        if (fault.code() != reply_code::not_found || is_away(fault))
+        if (!is_missing(fault))
             throw;
     }
     co_return counts;
@@ -88,12 +88,7 @@ asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue) {
     } catch (const error& fault) {
         if (fault.code() != reply_code::precondition_failed || fault.reason() == nullptr)
             throw;
-        // The queue's name follows, and may hold anything.
-        const std::string& text = fault.reason()->text;
-        if (text.find(never_for_streams) < text.find(only_for_streams))
-            co_return queue_kind::stream;
-        co_return text.ends_with("of queue type rabbit_classic_queue") ? queue_kind::classic
-                                                                       : queue_kind::other;
+        co_return parse_queue_kind(fault.reason()->text);
     }
     co_return queue_kind::unknown;
 }
@@ -146,8 +141,7 @@ spec::queue::declare order_for(const planned_queue& what) {
 /// Returns how the present queue differs. Throws what has another reason: a reached limit of queues
 /// is a 406, too.
 std::string difference_of(const error& refusal) {
-    if (refusal.code() != reply_code::precondition_failed || refusal.reason() == nullptr ||
-        refusal.reason()->text.find("inequivalent arg") == std::string::npos)
+    if (kind_of(refusal) != refusal_kind::different_queue)
         throw refusal;
     return refusal.reason()->text;
 }
@@ -166,7 +160,7 @@ asio::awaitable<std::string> declare(client on, planned_queue what) {
     co_return std::string{};
 }
 
-asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
+asio::awaitable<std::string> declare(control_channel& by, planned_queue what) {
     for (bool is_first_try = true;; is_first_try = false) {
         std::optional<error> refusal;
         try {
@@ -181,11 +175,6 @@ asio::awaitable<std::string> declare(carrier& by, planned_queue what) {
         if (!has_room)
             co_return difference_of(*refusal);
     }
-}
-
-bool is_queue_limit(const error& fault) {
-    return fault.reason() != nullptr &&
-           fault.reason()->text.find("queue limit in") != std::string::npos;
 }
 
 asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type type,
@@ -222,7 +211,7 @@ namespace {
 
 queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
                      const connect_options& to) {
-    if (fault.code() == reply_code::not_found && !is_away(fault))
+    if (is_missing(fault))
         return no_such_queue{};
     // The leader refuses basic.get if the queue has a single active consumer, which it has not.
     if (is_zero && fault.code() == reply_code::resource_locked)
@@ -238,7 +227,7 @@ queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
 
 } // namespace
 
-asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue) {
+asio::awaitable<void> create_failed_queue(control_channel& by, std::string failed_queue) {
     try {
         const auto counts = co_await read_counts(by, failed_queue);
         if (counts)

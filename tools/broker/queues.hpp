@@ -1,7 +1,7 @@
 #pragma once
 
 #include <broker/broker_version.hpp>
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <broker/errors.hpp>
 #include <broker/side_channel.hpp>
 #include <cli/shared_options.hpp>
@@ -28,8 +28,9 @@ namespace taskwire::tools {
 /// no leader: what depends on it asks a queue_survey.
 asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string queue);
 
-/// The same on a carrier, which also copes with a name whose refusal_may_overflow, or is too long.
-asio::awaitable<std::optional<queue_counts>> read_counts(carrier& by, std::string queue);
+/// The same on a control channel, which also copes with a name whose refusal_may_overflow, or is
+/// too long.
+asio::awaitable<std::optional<queue_counts>> read_counts(control_channel& by, std::string queue);
 
 /// The number of ready messages, in the same way.
 asio::awaitable<std::optional<std::uint32_t>> count_ready(client on, std::string queue);
@@ -38,9 +39,6 @@ asio::awaitable<std::optional<std::uint32_t>> count_ready(client on, std::string
 /// RabbitMQ 4.2.6 and 4.3.0 want configure rights for that. Whoever uses the queue then learns
 /// whether it is there.
 asio::awaitable<bool> may_exist(client on, std::string queue);
-
-/// `other` is a quorum queue, or a classic queue whose type the broker does not name.
-enum class queue_kind { classic, stream, other, unknown };
 
 /// The broker logs the question as an error. Throws if the queue is missing or may not be read.
 asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue);
@@ -97,10 +95,9 @@ asio::awaitable<queue_answer> survey(side_channel on, std::string queue);
 /// Throws unless the queue exists, may be read, and has a leader that answers.
 asio::awaitable<void> require_leader(side_channel on, std::string queue);
 
-bool is_queue_limit(const error& fault);
-/// The same as with a client. At a queue limit it first tries carrier::reclaimer().
-asio::awaitable<std::string> declare(carrier& by, planned_queue what);
+/// The same as with a client. At a queue limit it first tries control_channel::reclaimer().
+asio::awaitable<std::string> declare(control_channel& by, planned_queue what);
 /// Uses the queue that is there, also if the user may declare none.
-asio::awaitable<void> create_failed_queue(carrier& by, std::string failed_queue);
+asio::awaitable<void> create_failed_queue(control_channel& by, std::string failed_queue);
 
 } // namespace taskwire::tools

@@ -5,7 +5,7 @@
 namespace taskwire::tools {
 
 /// Declares the queue of plan_schedule_queue(). If another kind of queue has its name, this returns
-/// the difference; otherwise "". `Connection` is a client or a carrier.
+/// the difference; otherwise "". `Connection` is a client or a control channel.
 /// *Lifetimes*: `on` must outlive the coroutine. *Errors*: throws taskwire::error.
 template <class Connection>
 asio::awaitable<std::string> declare_schedule_queue(Connection& on, std::string queue,

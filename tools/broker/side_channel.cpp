@@ -18,10 +18,10 @@ asio::awaitable<reply<Method>> side_channel::send(Method method, std::string_vie
     constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
     reply<Method> answer;
     try {
-        if (own_)
-            answer = co_await own_.request(method);
+        if (own_.handle)
+            answer = co_await own_.handle.request(method);
         else
-            answer = co_await carrier_->request(method);
+            answer = co_await control_->request(method);
     } catch (const error& fault) {
         if (fault.code() == reply_code::internal_error && !looked_up.empty() &&
             refusal_may_overflow(looked_up, broker(), not_found_text.size()))
@@ -48,18 +48,28 @@ side_channel::request(spec::queue::delete_ method) const {
 
 asio::awaitable<std::uint32_t> side_channel::count_by_leader(std::string queue) const {
     got first;
-    if (own_) {
+    if (own_.handle) {
         const spec::basic::get question{.queue = queue};
-        first = co_await own_.request(question);
+        first = co_await own_.handle.request(question);
         if (!first.empty) {
             const spec::basic::nack requeue{delivery_id(first.message).delivery_tag, false, true};
-            co_await own_.send(requeue);
+            co_await own_.handle.send(requeue);
         }
     } else {
         const std::function<bool(const delivery&)> none = [](const delivery&) { return false; };
-        first = co_await carrier_->get(queue, none);
+        first = co_await control_->get(queue, none);
     }
     co_return first.empty ? 0 : first.message_count + 1;
+}
+
+asio::awaitable<void> side_channel::publish(std::string_view queue,
+                                            spec::basic::properties properties,
+                                            std::string_view body) const {
+    const spec::basic::publish method{.routing_key = queue};
+    if (own_.handle)
+        co_await own_.handle.publish(method, properties, body);
+    else
+        co_await control_->publish(queue, properties, body);
 }
 
 } // namespace taskwire::tools

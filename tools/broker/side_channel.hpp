@@ -1,12 +1,11 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 
 #include <taskwire/channel.hpp>
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,15 +22,14 @@ bool refusal_may_overflow(std::string_view name, const connect_options& to,
                           std::size_t other_size = refusal_text_size_max);
 
 /// A channel for questions about queues and exchanges: one of its own, which ends at the first
-/// refusal, or the one that a carrier shares with its copies.
-/// *Lifetimes*: copies share the channel; the carrier is borrowed.
+/// refusal, or the shared control channel.
+/// *Lifetimes*: copies share the channel; the control channel is borrowed.
 /// *Errors*: throws taskwire::error.
 class side_channel {
   public:
-    side_channel(carrier& shared) : carrier_(&shared) {}
-    /// `user_token`: see carrier::open_channel; null if the channel is on another connection.
-    side_channel(carrier& by, channel own, std::shared_ptr<const void> user_token = {})
-        : carrier_(&by), own_(std::move(own)), user_token_(std::move(user_token)) {}
+    side_channel(control_channel& shared) : control_(&shared) {}
+    side_channel(control_channel& shared, pooled_channel own)
+        : control_(&shared), own_(std::move(own)) {}
 
     asio::awaitable<reply<spec::queue::declare>> request(spec::queue::declare method) const;
     asio::awaitable<reply<spec::exchange::declare>> request(spec::exchange::declare method) const;
@@ -40,16 +38,18 @@ class side_channel {
     /// leader there is no answer, or the broker closes the connection with 541. A message that it
     /// brings is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
     asio::awaitable<std::uint32_t> count_by_leader(std::string queue) const;
+    /// For a message that may get lost.
+    asio::awaitable<void> publish(std::string_view queue, spec::basic::properties properties,
+                                  std::string_view body) const;
 
-    const connect_options& broker() const { return carrier_->broker(); }
+    const connect_options& broker() const { return control_->broker(); }
 
   private:
     template <class Method>
     asio::awaitable<reply<Method>> send(Method method, std::string_view looked_up) const;
 
-    carrier* carrier_;
-    channel own_;
-    std::shared_ptr<const void> user_token_;
+    control_channel* control_;
+    pooled_channel own_;
 };
 
 } // namespace taskwire::tools

@@ -21,7 +21,7 @@ message_copy copy_to_keep(const delivery& task, std::string_view login) {
 }
 
 /// A copy that may be too large is sent alone, so that its second attempt keeps its place.
-asio::awaitable<void> publish_copy(carrier& by, std::string_view queue, message_copy& copy,
+asio::awaitable<void> publish_copy(control_channel& by, std::string_view queue, message_copy& copy,
                                    std::string_view body,
                                    std::function<void(const publish_outcome&)> done) {
     co_await by.ready();

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <task_format/message_copy.hpp>
 
 #include <taskwire/message.hpp>
@@ -37,9 +37,9 @@ struct keeping_rules {
 message_copy copy_to_keep(const delivery& task, std::string_view login);
 
 /// Publishes a copy that has this run's mark, or without the mark if the headers leave no room for
-/// it. `done` gets the outcome by the end of the next carrier::drain().
+/// it. `done` gets the outcome by the end of the next control_channel::drain().
 /// *Errors*: throws taskwire::error if the broker cannot be reached; `done` is then not called.
-asio::awaitable<void> publish_copy(carrier& by, std::string_view queue, message_copy& copy,
+asio::awaitable<void> publish_copy(control_channel& by, std::string_view queue, message_copy& copy,
                                    std::string_view body,
                                    std::function<void(const publish_outcome&)> done);
 

@@ -4,7 +4,6 @@
 #include <broker/queues.hpp>
 #include <units/number.hpp>
 
-#include <asio/redirect_error.hpp>
 #include <fmt/format.h>
 
 #include <exception>
@@ -12,25 +11,13 @@
 
 namespace taskwire::tools::browse {
 
-asio::awaitable<client> open_client(strand executor, connect_options to) {
-    client_options options;
-    options.connect = std::move(to);
-    options.recovery.reconnect_for = std::chrono::milliseconds::zero();
-    client opened = co_await client::open(executor, options);
-    co_return opened;
-}
-
-asio::awaitable<void> close_client(client which) {
-    std::error_code lost;
-    if (which)
-        co_await which.close(asio::redirect_error(asio::use_awaitable, lost));
-}
-
-queue_pass::queue_pass(const strand& executor, const connect_options& to, reporter& say)
+queue_pass::queue_pass(connection_pool& pool, reporter& say)
     : say_(say),
-      probe_changed_(executor),
-      copies_(executor, with_alarm_reports(to)),
-      signals_(executor) {}
+      probe_changed_(pool.executor()),
+      copies_(pool, purpose::copies),
+      signals_(pool.executor()) {
+    pool.on_blocked(purpose::copies, std::bind_front(&queue_pass::on_blocked, this));
+}
 
 asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
     plan_ = std::move(plan);
@@ -85,13 +72,6 @@ asio::awaitable<pass_end> queue_pass::prepare() {
 
 // --- alarms and signals
 
-connect_options queue_pass::with_alarm_reports(connect_options to) {
-    to.on_blocked = [this](bool is_blocked, std::string_view reason) {
-        on_blocked(is_blocked, reason);
-    };
-    return to;
-}
-
 void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
     alarm_reason_ = reason;
     probe_changed_.now();
@@ -125,7 +105,7 @@ asio::awaitable<bool> queue_pass::has_alarm() {
         co_await probe_changed_.wait();
     const bool is_blocked = copies_.is_blocked();
     if (is_blocked || !*is_returned || plan_.outlet != &copies_) // the outlet needs a connection
-        co_await copies_.rest();
+        co_await copies_.disconnect();
     co_return is_blocked;
 }
 
@@ -139,7 +119,7 @@ void queue_pass::on_signal(int number) {
     signals_.release();
     skip_rest();
     reader_->stop();
-    for (carrier* const each : {&copies_, plan_.outlet})
+    for (control_channel* const each : {&copies_, plan_.outlet})
         if (each->is_blocked()) // no confirm would come
             each->close();
 }
@@ -211,7 +191,7 @@ void queue_pass::show_progress() {
 asio::awaitable<void> queue_pass::close() {
     co_await plan_.outlet->drain();
     co_await copies_.drain();
-    co_await copies_.rest();
+    co_await copies_.disconnect();
     returner_->keep_all();
     const bool are_back = co_await reader_->close(plan_.keeping.may_have_workers);
     if (!are_back)

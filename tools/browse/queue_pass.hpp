@@ -17,11 +17,6 @@
 
 namespace taskwire::tools::browse {
 
-/// A client that does not reconnect: the broker takes all tasks back when a connection is lost.
-asio::awaitable<client> open_client(strand executor, connect_options to);
-/// Throws nothing, and accepts a null client.
-asio::awaitable<void> close_client(client which);
-
 /// What a pass does if it starts during a memory or disk alarm, which blocks copies.
 enum class alarm_rule {
     ignore, // it does not check
@@ -37,7 +32,7 @@ struct pass_plan {
     alarm_rule on_alarm = alarm_rule::refuse;
     std::optional<std::uint64_t> limit = {}; // of tasks to read
     /// Publishes the tasks that leave the queue, unless queue_pass::copies() does. It is borrowed.
-    carrier* outlet = nullptr;
+    control_channel* outlet = nullptr;
 
     /// Called when the tasks are counted, and none is read yet. False ends the pass.
     std::function<asio::awaitable<bool>()> approve = {};
@@ -57,7 +52,7 @@ enum class pass_end { read, no_such_queue, not_approved, alarm };
 /// *Thread safety*: none; everything on the strand.
 class queue_pass {
   public:
-    queue_pass(const strand& executor, const connect_options& to, reporter& say);
+    queue_pass(connection_pool& pool, reporter& say);
 
     /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
     /// queue. *Errors*: throws taskwire::error.
@@ -73,7 +68,7 @@ class queue_pass {
     std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
     /// Describes the alarm of pass_end::alarm.
     std::string alarm() const;
-    carrier& copies() { return copies_; }
+    control_channel& copies() { return copies_; }
     const run_marks& marks() const { return marks_; }
     bool skips_rest() const { return skips_rest_; }
     /// True if another reader was there at the start, or has copied this one's copies.
@@ -87,7 +82,6 @@ class queue_pass {
     asio::awaitable<void> read_all();
     asio::awaitable<std::optional<read_task>> next();
     asio::awaitable<void> close();
-    connect_options with_alarm_reports(connect_options to);
     void on_blocked(bool is_blocked, std::string_view reason);
     void on_signal(int number);
     bool take_repeat(read_task& task);
@@ -98,7 +92,7 @@ class queue_pass {
     std::unique_ptr<queue_reader> reader_;
     wake_up probe_changed_;
     std::string alarm_reason_; // as the broker gives it
-    carrier copies_;
+    control_channel copies_;
     run_marks marks_;
     std::unique_ptr<returner> returner_;
     end_signals signals_;

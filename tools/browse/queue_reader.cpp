@@ -1,5 +1,6 @@
 #include <browse/queue_reader.hpp>
 
+#include <broker/errors.hpp>
 #include <broker/queue_stats.hpp>
 
 #include <taskwire/proto/growing_pause.hpp>
@@ -44,7 +45,7 @@ asio::awaitable<bool> queue_reader::open() {
         if (counts.ready > 0 || has_company_)
             count_ = counts.ready;
     } catch (const error& fault) {
-        if (fault.code() == reply_code::not_found)
+        if (is_missing(fault))
             co_return false;
         if (fault.code() != reply_code::access_refused)
             throw;

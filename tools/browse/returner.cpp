@@ -28,7 +28,7 @@ int priority_of(const delivery& task) {
 
 } // namespace
 
-returner::returner(client on, queue_reader& from, carrier& copies, const run_marks& marks,
+returner::returner(client on, queue_reader& from, control_channel& copies, const run_marks& marks,
                    reporter& say, std::string queue, keeping_rules rules)
     : client_(std::move(on)),
       reader_(from),

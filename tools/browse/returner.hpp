@@ -26,8 +26,8 @@ namespace taskwire::tools::browse {
 /// *Thread safety*: none; everything on the strand.
 class returner {
   public:
-    returner(client on, queue_reader& from, carrier& copies, const run_marks& marks, reporter& say,
-             std::string queue, keeping_rules rules);
+    returner(client on, queue_reader& from, control_channel& copies, const run_marks& marks,
+             reporter& say, std::string queue, keeping_rules rules);
 
     /// Call it when the reader is open.
     asio::awaitable<void> prepare();
@@ -65,7 +65,7 @@ class returner {
 
     client client_;
     queue_reader& reader_;
-    carrier& copies_;
+    control_channel& copies_;
     const run_marks& marks_;
     reporter& say_;
     std::string queue_;

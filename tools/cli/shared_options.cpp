@@ -36,17 +36,6 @@ std::string parse_heartbeat(const std::string& text, std::optional<std::chrono::
     return {};
 }
 
-/// The first line of a file whose content must never be shown.
-std::string read_url_file(const std::string& path, const std::string& option) {
-    if (path.find("://") != std::string::npos)
-        throw usage_error(option + " needs a file that holds the URL");
-    const std::string content = read_text_file(option.c_str(), path);
-    std::string line(trimmed(std::string_view{content}.substr(0, content.find('\n'))));
-    if (line.empty())
-        throw usage_error(fmt::format("{}: the first line of {} is empty", option, path));
-    return line;
-}
-
 std::string joined(const std::vector<std::string>& urls) {
     std::string result;
     for (const std::string& each : urls)
@@ -125,7 +114,8 @@ option_group connection_options(shared_options& out) {
           "password default to guest. For a cluster, repeat the option or separate URLs with "
           "commas; they are tried in turn."},
          {"--url-file", takes::text("FILE", out.url_file),
-          "Read the broker URL from the first line of FILE"},
+          "Read the broker URL from the first line of FILE",
+          "If the user or the password in FILE changes, a running command takes the new one."},
          {"--cacert", takes::text("FILE", out.cacert), "CA certificates to trust (PEM)",
           "They replace the certificate authorities of the system."},
          {"--cert", takes::text("FILE", out.cert), "Client certificate for mutual TLS (PEM)"},
@@ -257,6 +247,16 @@ std::string parse_reconnect(const std::string& text, reconnect_choice& out) {
         return fmt::format("'{}' is not forever, no, or a time such as 60s", text);
     out.at_most = time;
     return {};
+}
+
+std::string read_url_file(const std::string& path, const std::string& option) {
+    if (path.find("://") != std::string::npos)
+        throw usage_error(option + " needs a file that holds the URL");
+    const std::string content = read_text_file(option.c_str(), path);
+    std::string line(trimmed(std::string_view{content}.substr(0, content.find('\n'))));
+    if (line.empty())
+        throw usage_error(fmt::format("{}: the first line of {} is empty", option, path));
+    return line;
 }
 
 std::string choose_url(const shared_options& options) {

@@ -68,6 +68,9 @@ void check(const shared_options& options);
 /// *Errors*: throws usage_error, but not after check().
 std::vector<binding> bindings_of(const shared_options& options);
 
+/// The first line of a file whose content must never be shown. *Errors*: throws usage_error.
+std::string read_url_file(const std::string& path, const std::string& option);
+
 /// The URL of the broker, or several with commas: the first given of --url, --url-file,
 /// $TASKWIRE_URL, $AMQP_URL, else the default. (parse_command_line puts $TASKWIRE_URL into `urls`.)
 /// *Errors*: throws usage_error.

@@ -44,16 +44,17 @@ inspection::inspection(asio::io_context& io, failed_options& options, const conn
                        reporter& say)
     : io_(io),
       options_(options),
-      to_(to),
       say_(say),
       context_(make_advice_context(say.tool(), to, options.failed_queue)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      pass_(strand_, to, say),
+      pool_(strand_, to, options.shared.url_file, say),
+      pass_(pool_, say),
       names_(options.ids),
       now_s_(seconds_since_1970()) {}
 
 inspection_result inspection::run() {
     const auto on_end = [this](const std::exception_ptr& fault) {
+        pool_.close();
         say_.line().detach();
         escalate(fault);
     };
@@ -84,11 +85,11 @@ asio::awaitable<void> inspection::work() {
         if (result_.has_found_none() && say_.verbosity() >= 0)
             co_await count_waiting();
     }
-    co_await browse::close_client(client_);
+    co_await pool_.disconnect(purpose::main);
 }
 
 asio::awaitable<void> inspection::inspect() {
-    client_ = co_await browse::open_client(strand_, to_);
+    client_ = co_await pool_.open_main();
     co_await correct_names();
     const browse::pass_end end = co_await pass_.run(client_, make_plan());
     if (end == browse::pass_end::no_such_queue)

@@ -45,10 +45,10 @@ class inspection {
 
     asio::io_context& io_;
     failed_options& options_;
-    connect_options to_;
     reporter& say_;
     advice_context context_;
     strand strand_;
+    connection_pool pool_;
     client client_;
     browse::queue_pass pass_;
     uuid_source new_ids_;

@@ -28,11 +28,11 @@ result_order result_order_of(const producer_options& options) {
 producer::producer(asio::io_context& io, const producer_options& options, const connect_options& to,
                    reporter& says)
     : options_(options),
-      to_(to),
       says_(says),
       context_(make_advice_context(says.tool(), to, options.queue)),
       io_(io),
       strand_(asio::make_strand(asio::any_io_executor{io_.get_executor()})),
+      pool_(strand_, to, options.shared.url_file, says),
       signals_(strand_),
       changed_(strand_),
       progress_(strand_, says),
@@ -52,9 +52,14 @@ producer::producer(asio::io_context& io, const producer_options& options, const 
                 {[this](const auto& task, auto found, auto next) { on_found(task, found, next); },
                  [this](const error& why) { on_lost(advise(why, context_)); },
                  [this] { return change_channel(); }}) {
+    pool_.on_blocked(purpose::main, [this](bool blocked, std::string_view reason) {
+        blocked_ = blocked;
+        says_.warning(describe_blocked(blocked, reason));
+        changed_.now();
+    });
     if (options.waits) {
         results_.emplace(
-            strand_, options, to, says, ledger_,
+            strand_, options, pool_, says, ledger_,
             result_collector::handlers{[this] { changed_.now(); }, [this] { stop(); }});
     }
 }
@@ -72,6 +77,7 @@ int producer::run() {
     asio::co_spawn(strand_, work(), [this](const std::exception_ptr& fault) {
         signals_.stop();
         progress_.stop();
+        pool_.close();
         says_.line().detach();
         rejects_.detach();
         if (output_)
@@ -92,7 +98,7 @@ int producer::run() {
 
 asio::awaitable<void> producer::work() {
     try {
-        co_await connect();
+        client_ = co_await pool_.open_client(purpose::main, make_client_options());
         watch_.on_opened();
         client_.wait_closed([this](const close_reason& why) { on_closed(why); });
         says_.detail(fmt::format("connected to {} as '{}', vhost '{}'", context_.hosts,
@@ -106,7 +112,7 @@ asio::awaitable<void> producer::work() {
             report_.fail(advise(fault, context_));
     }
     if (results_ && !report_.has_failed() && !input_.is_stopped()) {
-        const std::optional<advice> obstacle = co_await results_->replies().open(client_);
+        const std::optional<advice> obstacle = co_await results_->replies().open();
         if (obstacle)
             report_.fail(*obstacle);
     }
@@ -118,28 +124,10 @@ asio::awaitable<void> producer::work() {
     report_.on_published();
     if (!report_.has_failed() && !input_.is_stopped() && watch_.is_connected())
         co_await target_.check_for_moved_tasks(client_, ledger_.counts().confirmed);
-    if (client_ && !shares_connection()) {
-        const auto ignored = [](std::error_code) {};
-        client_.close(ignored);
-    }
+    if (!shares_connection())
+        pool_.close(purpose::main);
     if (results_)
         co_await await_results(*results_);
-}
-
-/// Workers open a second connection for a moment, so a limit on connections may pass at once.
-asio::awaitable<void> producer::connect() {
-    constexpr std::chrono::milliseconds pause{500};
-    const client_options how = make_client_options();
-    for (int retries_left = options_.shared.reconnect ? 0 : 6;; --retries_left) {
-        try {
-            client_ = co_await client::open(strand_, how);
-            co_return;
-        } catch (const error& fault) {
-            if (retries_left == 0 || !is_over_connection_limit(fault))
-                throw;
-        }
-        co_await changed_.wait_for(pause);
-    }
 }
 
 /// If the broker cannot be reached at the start, the address is probably wrong: the producer waits
@@ -147,12 +135,6 @@ asio::awaitable<void> producer::connect() {
 client_options producer::make_client_options() {
     const auto reconnect = options_.shared.reconnect.value_or(reconnect_default);
     client_options result;
-    result.connect = to_;
-    result.connect.on_blocked = [this](bool blocked, std::string_view reason) {
-        blocked_ = blocked;
-        says_.warning(describe_blocked(blocked, reason));
-        changed_.now();
-    };
     result.recovery.reconnect_for = reconnect.at_most;
     if (!options_.shared.reconnect)
         result.recovery.start_for = std::chrono::milliseconds::zero();

@@ -50,7 +50,6 @@ class producer {
 
     // producer.cpp: the course of a run
     asio::awaitable<void> work();
-    asio::awaitable<void> connect();
     client_options make_client_options();
     bool shares_connection() { return results_ && results_->replies().shares_connection(); }
     asio::awaitable<void> find_target();
@@ -84,12 +83,12 @@ class producer {
     void on_lost(const advice& why);
 
     const producer_options& options_;
-    const connect_options& to_;
     reporter& says_;
     advice_context context_;
 
     asio::io_context& io_;
     strand strand_;
+    connection_pool pool_;
     end_signals signals_;
     wake_up changed_; // what work() waits for
     status_ticker progress_;

@@ -48,8 +48,8 @@ asio::awaitable<bool> publish_target::is_found_by(publisher opened) const {
             co_await read_queue_counts(opened, options_.queue);
         }
     } catch (const error& fault) {
-        const bool is_missing = fault.code() == reply_code::not_found && !is_away(fault);
-        if (!is_missing && fault.code() != reply_code::access_refused)
+        const bool is_absent = is_missing(fault);
+        if (!is_absent && fault.code() != reply_code::access_refused)
             throw;
         co_return false;
     }

@@ -1,6 +1,5 @@
 #include <producer/reply_consumer.hpp>
 
-#include <broker/carrier.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
@@ -25,19 +24,15 @@ constexpr consumer_options reply_options{.prefetch_count = 1'000,
 } // namespace
 
 reply_consumer::reply_consumer(const strand& executor, const producer_options& options,
-                               const connect_options& to, reporter& log, handlers report)
+                               connection_pool& pool, reporter& log, handlers report)
     : strand_(executor),
       options_(options),
+      pool_(pool),
       log_(log),
       report_(std::move(report)),
       queue_(plan_reply_queue(options.queue, uuid_source().next())),
-      context_(make_advice_context(log.tool(), to, queue_.name())),
+      context_(make_advice_context(log.tool(), pool.broker(), queue_.name())),
       watch_(executor, log, context_, options.shared.reconnect.value_or(wait_reconnect_default)) {
-    how_.connect = to;
-    how_.connect.protocol.connection_name += " (replies)";
-    // RabbitMQ 4 does not answer while the node of the queue is down, not even a close.
-    how_.connect.protocol.request_timeout = carrier::answer_time_max;
-    how_.connect.protocol.close_timeout = carrier::close_time_max;
     how_.recovery.reconnect_for = options.shared.reconnect.value_or(wait_reconnect_default).at_most;
     how_.recovery.start_for = std::chrono::milliseconds::zero();
     how_.on_event = [this](const any_client_event& event) { on_event(event); };
@@ -51,21 +46,9 @@ void reply_consumer::on_event(const any_client_event& event) {
         consumer_.close(asio::detached); // consume() subscribes again
 }
 
-asio::awaitable<void> reply_consumer::connect(client publishing) {
+asio::awaitable<std::optional<advice>> reply_consumer::open() {
     try {
-        client_ = co_await client::open(strand_, how_);
-    } catch (const error& fault) {
-        if (fault.code() != reply_code::not_allowed)
-            throw;
-        log_.detail("the broker refuses a second connection, so replies come on the first");
-        client_ = std::move(publishing);
-        shares_connection_ = true;
-    }
-}
-
-asio::awaitable<std::optional<advice>> reply_consumer::open(client publishing) {
-    try {
-        co_await connect(std::move(publishing));
+        client_ = co_await pool_.open_client(purpose::replies, how_);
         watch_.on_opened();
         client_.wait_closed([this](const close_reason&) { watch_.on_ended(); });
         co_await declare(client_, queue_);

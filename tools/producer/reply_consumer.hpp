@@ -1,5 +1,6 @@
 #pragma once
 
+#include <broker/connection_pool.hpp>
 #include <broker/connection_watch.hpp>
 #include <producer/options.hpp>
 #include <task_format/format.hpp>
@@ -13,7 +14,7 @@
 namespace taskwire::tools::producer {
 
 /// The reply queue of --wait, and its consumer. It has a connection of its own, because a broker
-/// with an alarm reads no acknowledgements from one that publishes. At a limit on connections it
+/// with an alarm reads no acknowledgements from one that publishes. If that is refused, it
 /// shares that of the publisher, and closes it in the end.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
@@ -26,16 +27,16 @@ class reply_consumer {
         std::function<void(const advice&)> on_lost;
     };
 
-    reply_consumer(const strand& executor, const producer_options& options,
-                   const connect_options& to, reporter& log, handlers report);
+    reply_consumer(const strand& executor, const producer_options& options, connection_pool& pool,
+                   reporter& log, handlers report);
 
     const std::string& queue() const { return queue_.name(); }
     /// False also while the node of the queue is down.
     bool is_connected() const { return watch_.is_connected() && !watch_.is_in_outage(); }
 
     /// Returns what stands in the way, if anything does.
-    asio::awaitable<std::optional<advice>> open(client publishing);
-    bool shares_connection() const { return shares_connection_; }
+    asio::awaitable<std::optional<advice>> open();
+    bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
     /// The publisher must pass these on if it shares its connection.
     void on_event(const any_client_event& event);
     /// Until now the publisher's connection has reported them.
@@ -49,7 +50,6 @@ class reply_consumer {
     asio::awaitable<void> close();
 
   private:
-    asio::awaitable<void> connect(client publishing);
     asio::awaitable<void> subscribe_again();
     asio::awaitable<void> take_replies();
     void acknowledge(delivery_id reply);
@@ -58,6 +58,7 @@ class reply_consumer {
 
     strand strand_;
     const producer_options& options_;
+    connection_pool& pool_;
     reporter& log_;
     handlers report_;
     planned_queue queue_;
@@ -67,7 +68,6 @@ class reply_consumer {
     client client_;
     consumer consumer_;
     std::optional<delivery_id> unacknowledged_; // the latest reply
-    bool shares_connection_ = false;
     bool is_closing_ = false;
 };
 

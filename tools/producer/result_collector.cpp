@@ -33,19 +33,19 @@ std::uint64_t number_of(const delivery& reply) {
 } // namespace
 
 result_collector::result_collector(const strand& executor, const producer_options& options,
-                                   const connect_options& to, reporter& log, task_ledger& ledger,
+                                   connection_pool& pool, reporter& log, task_ledger& ledger,
                                    handlers report)
     : strand_(executor),
       options_(options),
       log_(log),
       report_(std::move(report)),
-      replies_(executor, options, to, log,
+      replies_(executor, options, pool, log,
                {[this](const delivery& reply) { on_reply(reply); },
                 [this](const advice& why) { give_up(why.problem, why.remedy); }}),
       ledger_(ledger),
       out_(executor, STDOUT_FILENO),
       timeout_(executor),
-      silence_(executor, options, to, log, ledger, replies_,
+      silence_(executor, options, pool, log, ledger, replies_,
                [this](const std::string& cause) { on_lost(cause); }),
       rate_(clock::now()) {
     out_.on_taken([this] {

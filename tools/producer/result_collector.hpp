@@ -31,9 +31,8 @@ class result_collector {
         std::function<void()> on_given_up;
     };
 
-    result_collector(const strand& executor, const producer_options& options,
-                     const connect_options& to, reporter& log, task_ledger& ledger,
-                     handlers report);
+    result_collector(const strand& executor, const producer_options& options, connection_pool& pool,
+                     reporter& log, task_ledger& ledger, handlers report);
 
     reply_consumer& replies() { return replies_; }
 

@@ -50,20 +50,19 @@ bool is_recognizable(const std::string& id) {
 } // namespace
 
 silence_watch::silence_watch(const strand& executor, const producer_options& options,
-                             const connect_options& to, reporter& log, const task_ledger& ledger,
+                             connection_pool& pool, reporter& log, const task_ledger& ledger,
                              reply_consumer& replies, loss_handler on_lost)
     : options_(options),
-      to_(to),
+      to_(pool.broker()),
       log_(log),
       ledger_(ledger),
       replies_(replies),
       on_lost_(std::move(on_lost)),
-      reader_(executor, to,
-              {.retries = {},
-               .counts_leftovers = true,
-               .follows_workers = true,
-               .last_guesses = whole_retry_times(),
-               .after_roll_call = [this](auto& queue) { return drop_foreign_tasks(queue); }}),
+      reader_(pool, {.retries = {},
+                     .counts_leftovers = true,
+                     .follows_workers = true,
+                     .last_guesses = whole_retry_times(),
+                     .after_roll_call = [this](auto& queue) { return drop_foreign_tasks(queue); }}),
       stopped_(executor) {}
 
 void silence_watch::on_confirmed() {
@@ -78,7 +77,6 @@ void silence_watch::on_confirmed() {
 void silence_watch::on_reply() {
     ++event_count_;
     detector_.on_reply();
-    borrows_ = false;
     silent_since_ = clock::now();
     next_check_ = silent_since_ + later_silence_max;
 }
@@ -108,7 +106,6 @@ asio::awaitable<void> silence_watch::run() {
 
 asio::awaitable<void> silence_watch::check() {
     const std::uint64_t events_before = event_count_;
-    const bool has_borrowed = borrows_;
     verdict found{verdict::kind::unknown, "the queues behind an exchange cannot be checked"};
     try {
         if (!options_.exchange)
@@ -116,7 +113,6 @@ asio::awaitable<void> silence_watch::check() {
     } catch (const error& fault) {
         detector_.reset();
         found.reason = advise(fault, make_advice_context({}, to_, options_.queue)).problem;
-        borrows_ = borrows_ || fault.code() == reply_code::not_allowed;
     }
     const bool was_blocked = reader_.was_blocked();
     co_await reader_.rest();
@@ -126,7 +122,7 @@ asio::awaitable<void> silence_watch::check() {
         detector_.reset();
         found = {};
     }
-    if (found.state == verdict::kind::checking || (borrows_ && !has_borrowed))
+    if (found.state == verdict::kind::checking)
         co_return;
     if (found.state == verdict::kind::lost)
         co_return on_lost_(found.reason);
@@ -192,12 +188,8 @@ asio::awaitable<void> silence_watch::report_untaken_tasks() {
 }
 
 asio::awaitable<status::queue_status> silence_watch::read_status() {
-    reader_.use_one_connection(borrows_ ? replies_.connection() : client{});
     const std::vector<std::string> names{options_.queue};
     std::vector<status::queue_status> found = co_await reader_.read(names, detector_.next_rigor());
-    // A worker needs a connection to answer, and this one may have been the last.
-    borrows_ = (borrows_ || found.front().silent_workers > 0U) && !reader_.was_blocked() &&
-               found.front().state != status::queue_state::unavailable;
     co_return std::move(found.front());
 }
 

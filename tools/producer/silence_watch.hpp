@@ -15,7 +15,6 @@ namespace taskwire::tools::producer {
 
 /// Samples the work queue for a loss_detector while --wait gets no replies, and sends nothing while
 /// it does. A roll call publishes, which an alarm would block, so it has a short-lived connection.
-/// At a limit on connections it borrows that of the replies.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class silence_watch {
@@ -23,9 +22,9 @@ class silence_watch {
     /// None of the tasks that the ledger awaits can give a result.
     using loss_handler = std::function<void(const std::string& likely_cause)>;
 
-    silence_watch(const strand& executor, const producer_options& options,
-                  const connect_options& to, reporter& log, const task_ledger& ledger,
-                  reply_consumer& replies, loss_handler on_lost);
+    silence_watch(const strand& executor, const producer_options& options, connection_pool& pool,
+                  reporter& log, const task_ledger& ledger, reply_consumer& replies,
+                  loss_handler on_lost);
 
     asio::awaitable<void> run();
     /// Call it after the ledger has got the confirm of a task.
@@ -58,7 +57,6 @@ class silence_watch {
     clock::time_point next_check_;
     std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
     bool has_reported_untaken_ = false;
-    bool borrows_ = false;
     bool is_stopped_ = false;
 };
 

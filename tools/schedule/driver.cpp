@@ -8,7 +8,6 @@
 
 #include <taskwire/printable.hpp>
 
-#include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <fmt/format.h>
@@ -40,6 +39,7 @@ driver::driver(asio::io_context& io, const schedule_options& options, const conn
       to_(to),
       log_(log),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
+      pool_(strand_, to, options.shared.url_file, log),
       watch_(strand_, log, make_advice_context(log.tool(), to, {}),
              options.shared.reconnect.value_or(reconnect_choice{})),
       run_log_(log, options.logs_json),
@@ -67,8 +67,7 @@ int driver::run() {
     }
     load(options_.entries, true);
     advance();
-    asio::co_spawn(strand_, connect(),
-                   asio::bind_cancellation_slot(abort_connect_.slot(), escalate));
+    asio::co_spawn(strand_, connect(), escalate);
     io_.run();
     return to_int(status_);
 }
@@ -110,20 +109,19 @@ void driver::await_reload() {
 // --- the connection
 
 asio::awaitable<void> driver::connect() {
-    client_options settings;
-    settings.connect = to_;
-    settings.connect.on_blocked = [this](bool is_blocked, std::string_view reason) {
+    pool_.on_blocked(purpose::main, [this](bool is_blocked, std::string_view reason) {
         const std::string text = describe_blocked(is_blocked, reason);
         log_.warning(text);
         alarm_ = is_blocked ? text : "";
-    };
+    });
+    client_options settings;
     settings.recovery.reconnect_for =
         options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
     settings.recovery.pause_max = reconnect_pause_max;
     settings.on_event = std::bind_front(&driver::on_connection_event, this);
     const advice_context context = make_advice_context(log_.tool(), to_, {});
     try {
-        const client opened = co_await client::open(strand_, settings);
+        const client opened = co_await pool_.open_client(purpose::main, settings);
         if (stop_deadline_)
             co_return;
         broker_ = opened;
@@ -133,10 +131,8 @@ asio::awaitable<void> driver::connect() {
         watch_.on_ended();
         fail(advise(why, context));
     } catch (const error& why) {
-        fail(advise(why, context));
-    } catch (const std::system_error&) {
         if (!stop_deadline_)
-            throw;
+            fail(advise(why, context));
     }
 }
 
@@ -330,10 +326,7 @@ void driver::close() {
     reload_signal_.cancel();
     if (health_)
         health_->stop();
-    if (broker_)
-        broker_.close(asio::detached); // ends the turns that still wait
-    else
-        abort_connect_.emit(asio::cancellation_type::terminal);
+    pool_.close(); // ends the turns that still wait
     log_.line().detach();
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <broker/connection_pool.hpp>
 #include <broker/connection_watch.hpp>
 #include <health/server.hpp>
 #include <health/service_manager.hpp>
@@ -10,7 +11,6 @@
 #include <schedule/run_log.hpp>
 #include <schedule/turn.hpp>
 
-#include <asio/cancellation_signal.hpp>
 #include <asio/io_context.hpp>
 
 namespace taskwire::tools::schedule {
@@ -76,6 +76,7 @@ class driver {
     const connect_options& to_;
     reporter& log_;
     strand strand_;
+    connection_pool pool_;
     connection_watch watch_;
     run_log run_log_;
     client broker_;
@@ -86,7 +87,6 @@ class driver {
     alarm_clock timer_;
     end_signals stop_signals_;
     asio::signal_set reload_signal_;
-    asio::cancellation_signal abort_connect_;
     std::optional<health::server> health_;
     health::service_manager manager_;
     health::service_phase phase_ = health::service_phase::starting;

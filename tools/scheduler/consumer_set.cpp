@@ -109,7 +109,14 @@ void consumer_set::cancel(std::size_t consumer, const capacity& room) {
 bool consumer_set::is_usable(std::size_t consumer) const {
     const queue_state& of = queues_[consumers_[consumer].queue];
     const bool is_lent = is_lending_ && (consumer != of.first || !is_pinned(of.access, false));
-    return consumer - of.first < consumers_of(of.access).count && !is_lent;
+    return consumer - of.first < usable_count(consumers_[consumer].queue) && !is_lent;
+}
+
+bool consumer_set::spare_one() {
+    if (usable_count(0) < 2)
+        return false;
+    usable_count_max_ = usable_count(0) - 1;
+    return true;
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {

@@ -4,6 +4,7 @@
 #include <scheduler/action_queue.hpp>
 #include <scheduler/capacity.hpp>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -25,6 +26,10 @@ class consumer_set {
     }
     /// Frees channels: until further notice, only a consumer that its queue needs is kept.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
+    bool spare_one();
+    std::size_t usable_count(std::size_t queue) const {
+        return std::min(consumers_of(queues_[queue].access).count, usable_count_max_);
+    }
 
     /// Returns how many more tasks the consumer can receive; nothing if it has received too many.
     std::optional<std::size_t> on_delivery(std::size_t consumer);
@@ -86,6 +91,7 @@ class consumer_set {
     action_queue& actions_;
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;
+    std::size_t usable_count_max_ = options_.consumer_count;
     bool is_lending_ = false;
 };
 

@@ -175,9 +175,9 @@ void scheduler::on_result_refused(task& which, state::completing& attempt,
                                   outbox::deadlines until) {
     if (attempt.end.outcome == task_outcome::done) {
         const char* const refused =
-            attempt.has_replied
-                ? "the reply; it may exceed max_message_size, or its queue may be full"
-                : "a task for the next queue; it may exceed max_message_size";
+            attempt.has_replied ? "the reply; it may exceed max_message_size, or its queue may be "
+                                  "full or unavailable"
+                                : "a task for the next queue; it may exceed max_message_size";
         return fail(which,
                     {.status = run_status::failed,
                      .wall_time = attempt.end.wall_time,

@@ -125,6 +125,9 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
         if (--of.unconfirmed_count == 0)
             return {conclude(task, true)};
         break;
+    case publish_result::undeliverable:
+        of.is_refused = true;
+        return {conclude(task, false)};
     case publish_result::refused:
         of.is_refused = ++message.refusal_count == refusal_count_max;
         if (of.is_refused)

@@ -15,6 +15,7 @@ enum class publish_result {
     confirmed,      // and not returned: a queue has the message
     failed,         // another try may succeed
     refused,        // this result will probably never be accepted, but other messages will
+    undeliverable,  // the same, and its queue has had enough tries
     no_retry_queue, // it is missing and cannot be declared, or the message is too large for it
     forbidden,      // no message will be accepted, so the worker must stop
 };

@@ -155,6 +155,14 @@ void scheduler::lend_channel(bool is_lent, time_point now) {
     update();
 }
 
+std::size_t scheduler::channel_count() const {
+    std::size_t result = 0;
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        result += consumers_.usable_count(queue) +
+                  (std::holds_alternative<fetching>(queues_[queue].access) ? 1 : 0);
+    return result;
+}
+
 void scheduler::flush_batches(time_point now) {
     now_ = now;
     room_.batch_wait = {};

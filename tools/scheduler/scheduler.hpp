@@ -64,6 +64,10 @@ class scheduler {
     void await_pause_check(std::size_t queue, time_point now);
     /// Cancels the consumers, so that one of their channels can be used otherwise; or undoes that.
     void lend_channel(bool is_lent, time_point now);
+    /// How many channels it needs to take tasks from all queues.
+    std::size_t channel_count() const;
+    /// Does without one consumer for good. Returns false unless the only queue has several.
+    bool spare_one_consumer() { return consumers_.spare_one(); }
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
     /// Takes no more tasks. Those that have not started go back, unless `runs_held_tasks`.

@@ -1,8 +1,5 @@
 #include <status/roll_caller.hpp>
 
-#include <asio/detached.hpp>
-#include <asio/redirect_error.hpp>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -12,22 +9,12 @@ namespace taskwire::tools::status {
 namespace {
 
 constexpr int round_count_max = 5;
-constexpr std::chrono::milliseconds roll_call_close_time{200}; // a blocked connection cannot close
 
 bool is_complete(const roll_call& call) {
     return call.refusal || call.is_unroutable || call.answers.size() >= call.listener_count;
 }
 
 } // namespace
-
-roll_caller::roll_caller(const strand& executor, connect_options to, carrier& by)
-    : strand_(executor), by_(by), to_(std::move(to)), answered_(executor) {
-    to_.protocol.connection_name += " (roll call)";
-    to_.protocol.close_timeout = roll_call_close_time;
-    to_.on_blocked = [state = is_blocked_](bool is_blocked, std::string_view) {
-        *state = is_blocked;
-    };
-}
 
 /// The broker deals the questions to the listeners in turn, so each gets one. If another asker's
 /// questions come in between, some get two and some none; then it asks again.
@@ -51,23 +38,11 @@ asio::awaitable<void> roll_caller::ask(std::span<roll_call> calls,
         time_max =
             std::chrono::floor<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
     }
-    co_await review_sharing(calls);
-}
-
-asio::awaitable<void> roll_caller::review_sharing(std::span<roll_call> calls) {
-    const bool has_silent_workers = std::ranges::any_of(
-        calls, [](const roll_call& each) { return !each.is_probe && !is_complete(each); });
-    if (shares_ && by_.is_blocked()) {
-        shares_ = false;
-        has_blocked_carrier_ = true;
+    was_blocked_ = pool_.is_blocked(use_);
+    if (pool_.is_blocked(purpose::control)) {
+        use_ = purpose::roll_call;
         rpc_ = {};
-        co_await by_.rest();
-    } else if (connection_ && has_silent_workers && !*is_blocked_) {
-        shares_ = true;
-        rpc_ = {};
-        const connection own = std::exchange(connection_, {});
-        std::error_code lost;
-        co_await own.close(asio::redirect_error(asio::use_awaitable, lost));
+        co_await pool_.disconnect(purpose::control);
     }
 }
 
@@ -75,28 +50,11 @@ asio::awaitable<void> roll_caller::open() {
     if (rpc_ && !rpc_.reason())
         co_return;
     rpc_ = {};
-    connection_ = {};
-    *is_blocked_ = false;
-    try {
-        if (!shares_)
-            connection_ = co_await connection::connect(strand_, to_);
-    } catch (const error& fault) {
-        if (fault.code() != reply_code::not_allowed)
-            throw;
-        shares_ = true;
-    }
-    connection on = connection_;
-    if (borrowed_) {
-        rpc_ = co_await rpc_client::open(borrowed_);
-    } else {
-        if (shares_)
-            on = co_await by_.share_connection();
-        rpc_ = co_await rpc_client::open(on);
-    }
-    if (is_closed_) { // meanwhile
-        close();
-        throw error(failure{make_error_code(errc::cancelled)});
-    }
+    const connection_ptr on = co_await pool_.connection_for(use_);
+    if (on->plain)
+        rpc_ = co_await rpc_client::open(on->plain);
+    else
+        rpc_ = co_await rpc_client::open(on->recovering);
 }
 
 void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time_max) {
@@ -122,19 +80,14 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
     }
 }
 
-void roll_caller::share(client borrowed) {
-    borrowed_ = std::move(borrowed);
-    has_blocked_carrier_ = false;
-    shares_ = true;
+asio::awaitable<void> roll_caller::disconnect() {
     rpc_ = {};
-    connection_ = {};
+    return pool_.disconnect(purpose::roll_call);
 }
 
 void roll_caller::close() {
-    is_closed_ = true;
     rpc_ = {};
-    if (const connection open = std::exchange(connection_, {}))
-        open.close(asio::detached);
+    pool_.close(purpose::roll_call);
 }
 
 } // namespace taskwire::tools::status

@@ -1,15 +1,13 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/connection_pool.hpp>
 #include <io/wake_up.hpp>
 #include <task_format/roll_call.hpp>
 
-#include <taskwire/connection.hpp>
 #include <taskwire/rpc_client.hpp>
 
 #include <chrono>
 #include <cstddef>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -29,41 +27,32 @@ struct roll_call {
     bool is_unroutable = false;        // there is no queue at the address
 };
 
-/// Asks workers, on a connection of its own, because an alarm blocks one that publishes. At a limit
-/// on connections it shares the carrier's instead. A worker needs a connection to answer, so a
-/// silent worker is also a sign of that limit.
-/// *Lifetimes*: it must outlive its coroutines; the carrier is borrowed.
+/// Asks workers. It uses the control connection, until an alarm has blocked that once.
+/// *Lifetimes*: it must outlive its coroutines; the pool is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_caller {
   public:
-    roll_caller(const strand& executor, connect_options to, carrier& by);
+    explicit roll_caller(connection_pool& pool) : pool_(pool), answered_(pool.executor()) {}
 
     /// Returns when all listeners have answered, or after `time_max`.
     asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
-    /// Closes its channel. The next one is on `borrowed`, or with the carrier if that is null.
-    void share(client borrowed);
-    /// True if an alarm has ended the sharing since then.
-    bool has_blocked_carrier() const { return has_blocked_carrier_; }
+    /// True if an alarm has blocked the last roll call.
+    bool was_blocked() const { return was_blocked_; }
+    /// Until the next roll call.
+    asio::awaitable<void> disconnect();
     /// For good, and without waiting.
     void close();
 
   private:
     asio::awaitable<void> open();
-    asio::awaitable<void> review_sharing(std::span<roll_call> calls);
     void send_questions(roll_call& call, std::chrono::milliseconds time_max);
 
-    strand strand_;
-    carrier& by_;
-    connect_options to_;
-    connection connection_;                                       // its own
-    std::shared_ptr<bool> is_blocked_ = std::make_shared<bool>(); // that connection
-    client borrowed_;
+    connection_pool& pool_;
+    purpose use_ = purpose::control;
     rpc_client rpc_;
     wake_up answered_;
     std::size_t open_count_ = 0; // of questions
-    bool shares_ = false;
-    bool has_blocked_carrier_ = false;
-    bool is_closed_ = false;
+    bool was_blocked_ = false;
 };
 
 } // namespace taskwire::tools::status

@@ -57,23 +57,17 @@ reader_options with_usual_retries(reader_options options) {
     return options;
 }
 
-status_reader::status_reader(const strand& executor, const connect_options& to,
-                             reader_options options)
-    : options_(std::move(options)), by_(executor, to), caller_(executor, to, by_) {}
+status_reader::status_reader(connection_pool& pool, reader_options options)
+    : options_(std::move(options)), by_(pool), caller_(pool) {}
 
 void status_reader::close() {
     by_.close();
     caller_.close();
 }
 
-void status_reader::use_one_connection(const client& borrowed) {
-    by_.borrow(borrowed);
-    caller_.share(borrowed);
-}
-
 asio::awaitable<void> status_reader::rest() {
-    use_one_connection({});
-    co_await by_.rest();
+    co_await caller_.disconnect();
+    co_await by_.disconnect();
 }
 
 std::string status_reader::failed_queue_for(const std::string& queue) const {

@@ -37,23 +37,20 @@ reader_options with_usual_retries(reader_options options);
 /// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
 class status_reader {
   public:
-    status_reader(const strand& executor, const connect_options& to, reader_options options);
+    status_reader(connection_pool& pool, reader_options options);
 
     /// *Errors*: throws taskwire::error if the broker cannot be reached.
     asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
                                                     rigor how = rigor::usual);
     /// Forgets which queues and markers were missing.
     void refresh() { refusals_.clear(); }
-    /// Until rest(), all goes over one connection: `borrowed`, or its own if that is null.
-    void use_one_connection(const client& borrowed);
-    /// True if an alarm has blocked its own connection since then.
-    bool was_blocked() const { return caller_.has_blocked_carrier(); }
-    /// Closes that connection, or gives it back.
+    bool was_blocked() const { return caller_.was_blocked(); }
+    /// Closes its connections until the next read.
     asio::awaitable<void> rest();
     /// For good, and without waiting.
     void close();
 
-    carrier& connection() { return by_; }
+    control_channel& connection() { return by_; }
     std::string failed_queue_for(const std::string& queue) const;
 
   private:
@@ -91,7 +88,7 @@ class status_reader {
     advice advise_on(const error& fault, const std::string& queue) const;
 
     reader_options options_;
-    carrier by_;
+    control_channel by_;
     roll_caller caller_;
     refusal_cache refusals_;
     std::map<std::string, history> histories_;

@@ -9,7 +9,6 @@
 #include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>
-#include <asio/redirect_error.hpp>
 #include <asio/steady_timer.hpp>
 #include <fmt/format.h>
 
@@ -55,11 +54,7 @@ audit::audit(asio::io_context& io, const topology_options& options, const connec
       say_(say),
       context_(make_advice_context(say.tool(), to, options.queues.front().work)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      carrier_(strand_, to) {
-    how_.connect = to;
-    how_.recovery.start_for = std::chrono::milliseconds::zero();
-    how_.recovery.reconnect_for = std::chrono::milliseconds::zero();
-}
+      pool_(strand_, to, options.shared.url_file, say) {}
 
 int audit::run() {
     asio::co_spawn(strand_, work(), [this](const std::exception_ptr& fault) {
@@ -76,15 +71,11 @@ asio::awaitable<void> audit::work() {
     } catch (const error& fault) {
         fail(advise(fault, context_));
     }
-    carrier_.close();
-    if (client_) {
-        std::error_code lost;
-        co_await client_.close(asio::redirect_error(asio::use_awaitable, lost));
-    }
+    pool_.close();
 }
 
 asio::awaitable<void> audit::inspect() {
-    client_ = co_await client::open(strand_, how_);
+    client_ = co_await pool_.open_main();
     if (options_.what == action::prune) {
         for (const work_queue_names& each : options_.queues)
             co_await prune(each.work);
@@ -240,7 +231,7 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
         for (const retry_priority priority : priorities_of(options_))
             names.push_back(retry_queue_name(queue, time, priority));
     for (std::string& name : names) {
-        const queue_answer answer = co_await survey(carrier_, name);
+        const queue_answer answer = co_await survey(control_, name);
         if (const auto* counts = std::get_if<queue_counts>(&answer))
             result.push_back({std::move(name), std::to_string(counts->ready)});
         else if (const auto* none = std::get_if<no_count>(&answer))
@@ -253,7 +244,7 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
 /// queue only if it is empty, and none counts the tasks whose time is over but which QUEUE has not
 /// taken. They would be in QUEUE by now if it is there, and has room.
 asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector<rung> unused) {
-    const queue_answer work = co_await survey(carrier_, queue);
+    const queue_answer work = co_await survey(control_, queue);
     if (std::holds_alternative<no_such_queue>(work))
         co_return fmt::format("queue '{}' does not exist, and tasks may be waiting to return to it",
                               queue);
@@ -276,7 +267,7 @@ asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector
 
 /// "" if the rung is surely empty.
 asio::awaitable<std::string> audit::find_tasks(std::string name) {
-    const queue_answer answer = co_await survey(carrier_, name);
+    const queue_answer answer = co_await survey(control_, name);
     if (const auto* none = std::get_if<no_count>(&answer))
         co_return none->why;
     const auto* counts = std::get_if<queue_counts>(&answer);

@@ -52,9 +52,9 @@ class audit {
     reporter& say_;
     advice_context context_;
     strand strand_;
-    client_options how_;
+    connection_pool pool_;
     client client_;
-    carrier carrier_;
+    control_channel control_{pool_};
     std::string text_;
     int status_ = 0;
 };

@@ -72,8 +72,8 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
                  }}),
       sink_(make_sink()),
       alarm_(strand_) {
-    over_.control().close_when_idle(connections::control_idle_time,
-                                    [this] { return held_.has_unsettled_probe(); });
+    over_.close_when_idle(
+        [this] { return over_.control().is_busy() || held_.has_unsettled_probe(); });
     for (std::size_t queue = 0; queue < queues.size(); ++queue) {
         if (extends_timeout(tasks.options()))
             queues[queue].consumer_arguments.append("x-consumer-timeout",
@@ -124,8 +124,11 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
 
 asio::awaitable<void> driver::open_consumers() {
     co_await on_connected();
-    for (auto& [number, each] : consumers_)
+    for (auto& [number, each] : consumers_) {
         co_await each.open();
+        if (!each.is_wanted()) // a task would keep the channel that the worker has to spare
+            co_await each.discard();
+    }
 }
 
 void driver::start() {
@@ -240,8 +243,8 @@ asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()
         co_await over_.await_closed_channels();
         co_await use();
         co_await await_change([this] { return !scheduler_.awaits_any_confirm(); },
-                              carrier::answer_time_max);
-        co_await over_.control().rest();
+                              connection_pool::answer_time_max);
+        co_await over_.control().disconnect();
         co_await over_.await_closed_channels();
     }
     is_lending_ = false;
@@ -307,13 +310,11 @@ void driver::on_consumer_failed(const scheduling::origin& from, const error& rea
 }
 
 void driver::check_fetch_channels() {
-    for (auto& [from, reason] : held_.take_closed_channels()) {
-        const auto shared = std::make_shared<const close_reason>(std::move(reason));
-        if (proto::interruption_of(*shared) == proto::interruption::late)
-            on_taken_back(from, error(failure{shared->code, shared}));
+    for (auto& [from, reason] : held_.take_closed_channels())
+        if (proto::interruption_of(reason) == proto::interruption::late)
+            on_taken_back(from, to_error(reason));
         else
             scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
-    }
 }
 
 } // namespace taskwire::tools::worker

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <io/alarm_clock.hpp>
 #include <io/wake_up.hpp>
 #include <scheduler/scheduler.hpp>

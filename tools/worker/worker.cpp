@@ -8,7 +8,6 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/redirect_error.hpp>
 #include <fmt/format.h>
 
 #include <unistd.h>
@@ -25,13 +24,6 @@ constexpr std::chrono::seconds joining_time_max{1};
 
 strand make_strand(asio::io_context& io) {
     return asio::make_strand(asio::any_io_executor(io.get_executor()));
-}
-
-connect_options make_carrier_options(connect_options to, reporter& say) {
-    to.on_blocked = [&say](bool blocked, std::string_view reason) {
-        say.warning(describe_blocked(blocked, reason));
-    };
-    return to;
 }
 
 stop_limits make_stop_limits(const worker_options& options) {
@@ -63,10 +55,9 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       context_(make_advice_context(say.tool(), to, options.queues.front().name)),
       strand_(make_strand(io)),
       watch_(strand_, say, context_, options.shared.reconnect.value_or(reconnect_choice{})),
-      how_(make_client_options(to)),
       out_(strand_, STDOUT_FILENO),
       scheduler_(make_scheduler_options(options)),
-      over_(strand_, make_carrier_options(to, say), options, scheduler_, say),
+      over_(strand_, to, options, scheduler_, say),
       counter_(over_),
       queues_(make_queues()),
       lifecycle_(scheduler_, make_lifecycle_options(options), clock::now()),
@@ -88,6 +79,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
         pauses_.emplace_back(parts_, supervisor_, each.number);
     for (scheduling::permit_pool& each : scheduler_.permit_pools())
         limits_.emplace_back(parts_, each, [this](const advice& why) { fail(why); });
+    over_.on_channel_shortage(std::bind_front(&worker::on_channel_shortage, this));
     out_.on_failure([this](std::error_code why) { on_output_failure(why); });
     if (say_.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         say_.line().share_terminal_with(out_);
@@ -106,7 +98,7 @@ int worker::run() {
         services_.stop();
         std::ranges::for_each(limits_, &shared_limit::close);
         monitor_.close();
-        over_.control().close();
+        over_.close();
         family_->stop();
         say_.line().detach();
         escalate(fault);
@@ -123,9 +115,8 @@ int worker::run() {
     return lifecycle_.exit_status();
 }
 
-client_options worker::make_client_options(const connect_options& to) {
+client_options worker::make_client_options() {
     client_options result;
-    result.connect = to;
     result.recovery.reconnect_for = options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
     result.on_event = [this](const any_client_event& event) { on_connection_event(event); };
     return result;
@@ -152,8 +143,6 @@ asio::awaitable<void> worker::work() {
     }
     if (lifecycle_.is_stopped()) { // the coroutine can await nothing more, and no task has begun
         lifecycle_.on_closing();
-        if (over_.main())
-            over_.main().close(asio::detached);
         co_return;
     }
     if (failure)
@@ -172,7 +161,7 @@ asio::awaitable<void> worker::work() {
 }
 
 asio::awaitable<void> worker::open() {
-    over_.main() = co_await client::open(strand_, how_);
+    co_await over_.open_client(purpose::main, make_client_options());
     watch_.on_opened();
     over_.main().wait_closed([this](const close_reason& why) {
         watch_.on_ended();
@@ -184,13 +173,11 @@ asio::awaitable<void> worker::open() {
     }
     if (lifecycle_.has_error())
         co_return;
-    if (options_.runs_commands())
-        co_await queues_.front().copies.check_permission();
     if (!options_.next_queue.empty())
         co_await open_next_queue();
     if (lifecycle_.has_error())
         co_return;
-    co_await over_.control().rest();
+    co_await over_.control().disconnect();
     for (shared_limit& each : limits_)
         co_await each.check_permission();
     if (lifecycle_.has_error())
@@ -201,14 +188,17 @@ asio::awaitable<void> worker::open() {
     for (pause_watch& each : pauses_)
         if (!each.is_fresh())
             co_await each.check();
-    if (monitor_.shows_counts())
+    // Without a roll call, this channel shows whether the consumers leave one for copies.
+    if (monitor_.shows_counts() || (responders_.empty() && scheduler_.channel_count() > 1))
         co_await counter_.prepare();
     if (over_.is_short_of_channels()) // then the services have used it
-        co_await over_.control().rest();
+        co_await over_.control().disconnect();
     if (queues_.size() == 1) { // of several, none may hold up the start
         std::function<asio::awaitable<void>()> step = [this] { return driver_.open_consumers(); };
         co_await watch_.repeat_until_done(std::move(step), queues_.front().name);
     }
+    if (!monitor_.shows_counts())
+        counter_.release();
 }
 
 asio::awaitable<void> worker::join_roll_calls() {
@@ -302,11 +292,8 @@ asio::awaitable<void> worker::close() {
         if (watch_.is_connected() && !lifecycle_.is_hurried())
             co_await each.retries.check(); // for the last time
     co_await driver_.end_leases();
-    co_await over_.control().rest();
-    if (over_.main()) {
-        std::error_code lost; // fail() has told
-        co_await over_.main().close(asio::redirect_error(asio::use_awaitable, lost));
-    }
+    co_await over_.control().disconnect();
+    co_await over_.disconnect(purpose::main);
     say_.line().erase();
 }
 

@@ -49,7 +49,7 @@ class worker {
     using phase = scheduling::lifecycle::phase;
 
     // worker.cpp: the course of a run
-    client_options make_client_options(const connect_options& to);
+    client_options make_client_options();
     work_queues make_queues();
     asio::awaitable<void> work();
     asio::awaitable<void> open();
@@ -67,6 +67,7 @@ class worker {
     void on_taken_back(std::size_t queue, const error& why, const std::string& task_id);
     void on_consumer_failed(std::size_t queue, const error& why);
     void on_connection_event(const any_client_event& event);
+    void on_channel_shortage(const error& refusal);
     void on_connection_ended(const close_reason& why);
     void on_output_failure(std::error_code why);
     void fail(const advice& what);
@@ -84,7 +85,6 @@ class worker {
     advice_context context_;
     strand strand_;
     connection_watch watch_;
-    client_options how_;
     output out_;
     scheduling::scheduler scheduler_;
     connections over_;

@@ -93,10 +93,6 @@ void worker::on_connection_event(const any_client_event& event) {
     if (lifecycle_.is(phase::starting))
         std::ranges::for_each(limits_, &shared_limit::on_early_outage);
     if (const auto* lost = std::get_if<client_event::lost>(&event)) {
-        const error cause(failure{lost->why.code, std::make_shared<close_reason>(lost->why)});
-        over_.make_room(cause);
-        if (is_channel_limit(cause))
-            say_.warning_once(advise(cause, context_).remedy);
         for (pause_watch& each : pauses_)
             each.on_disconnected();
         for (roll_call_responder& each : responders_)
@@ -104,13 +100,38 @@ void worker::on_connection_event(const any_client_event& event) {
         driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)
-            each.on_main_lost(cause);
+            each.on_main_lost(to_error(lost->why));
     }
     if (std::holds_alternative<client_event::recovered>(event)) {
         driver_.on_reconnected();
         monitor_.on_reconnected();
         services_.on_reconnected();
     }
+}
+
+/// Other processes may hold a part of the limit, so it shows only what can never work.
+void worker::on_channel_shortage(const error& refusal) {
+    const std::uint64_t needed = scheduler_.channel_count() + limits_.size() + 1; // for copies
+    const std::uint64_t limit = is_channel_limit(refusal)
+                                    ? parse_refusal(*refusal.reason()).limit.value_or(needed)
+                                    : needed;
+    counter_.release();
+    if (limit < needed + responders_.size() || over_.has_made_room() || !watch_.is_connected())
+        std::ranges::for_each(responders_, &roll_call_responder::give_up_channel);
+    advice what = advise(refusal, context_);
+    what.problem += fmt::format(", and this worker needs {}", needed);
+    if (limit + 1 == needed && scheduler_.spare_one_consumer()) {
+        what.problem += ", so it runs one task fewer at a time";
+        driver_.call(&scheduling::scheduler::on_deadline);
+    } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
+        fail(
+            {what.problem, "use fewer --jobs or queues; " + what.remedy, exit_code::configuration});
+        if (!watch_.is_connected()) // each reconnect would end the same way
+            over_.main().close(asio::detached);
+        return;
+    }
+    if (limit < needed || !watch_.is_connected())
+        say_.warning_once("channels", what.problem + "; " + what.remedy);
 }
 
 void worker::on_connection_ended(const close_reason& why) {
@@ -170,7 +191,8 @@ void worker::execute(const scheduling::lifecycle_event& what) {
     case said::ask_if_empty:
         return asio::co_spawn(strand_, look_for_tasks(), escalate);
     case said::abort_start:
-        return abort_start_.emit(asio::cancellation_type::terminal);
+        abort_start_.emit(asio::cancellation_type::terminal);
+        return over_.close();
     case said::die:
         driver_.kill();
         say_.line().erase();

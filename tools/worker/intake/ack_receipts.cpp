@@ -117,8 +117,7 @@ asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& 
         co_return true;
     } catch (const error& fault) {
         // A queue with a single active consumer refuses basic.get, but only after the commit.
-        co_return fault.code() == reply_code::resource_locked ||
-            (fault.code() == reply_code::not_found && !is_away(fault));
+        co_return fault.code() == reply_code::resource_locked || is_missing(fault);
     }
 }
 

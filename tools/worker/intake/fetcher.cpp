@@ -19,16 +19,6 @@ constexpr std::chrono::milliseconds silence_max{100};
 /// If the queue is not empty after this many checks, it serves only other consumers.
 constexpr int silence_check_count_max = 10;
 
-/// A basic.get that finds no leader closes the connection, and so fails the other queues' requests.
-bool names_another_queue(const error& fault, const std::string& own) {
-    constexpr std::size_t compared_size_max = 100; // the broker cuts long texts
-    if (fault.code() != reply_code::internal_error || fault.reason() == nullptr)
-        return false;
-    const std::string& text = fault.reason()->text;
-    return text.find("queue '") != std::string::npos &&
-           text.find(("'" + own + "'").substr(0, compared_size_max)) == std::string::npos;
-}
-
 } // namespace
 
 asio::awaitable<std::optional<queue_counts>> fetcher::poll() {
@@ -95,27 +85,26 @@ asio::awaitable<consumer> fetcher::usual_channel() {
     co_return channel_;
 }
 
-/// It is skipped while the control connection is unusable. At a limit on connections it uses the
+/// It is skipped while the control connection is unusable. If that is refused, it uses the
 /// main one, if no task is running.
 asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
     if (over_.control().is_blocked() || over_.control().awaits_confirm())
         co_return std::nullopt;
-    std::shared_ptr<const void> user = over_.control().user_token();
-    channel on;
+    pooled_channel on;
     try {
-        on = co_await over_.control().open_channel();
+        on = co_await over_.open_channel(purpose::control, sharing::never);
     } catch (const error& fault) {
-        if (fault.code() != reply_code::not_allowed || !over_.may_use_main())
+        if (over_.make_room(fault) || !over_.may_use_main())
             co_return std::nullopt;
     }
-    if (!on) {
+    if (!on.handle) {
         const consumer usual = co_await usual_channel();
         const std::uint32_t ready = co_await get(usual, from_);
         co_return ready;
     }
-    const std::uint32_t ready = co_await get(on, new_origin(true));
-    user.reset();
-    over_.control().close_soon();
+    const std::uint32_t ready = co_await get(on.handle, new_origin(true));
+    on = {};
+    over_.close_soon();
     co_return ready;
 }
 

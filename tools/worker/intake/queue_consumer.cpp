@@ -239,6 +239,11 @@ asio::awaitable<bool> queue_consumer::is_queue_empty() const {
     return is_empty_for(consumer_, queue_.name);
 }
 
+asio::awaitable<void> queue_consumer::discard() {
+    life_.become(state::idle);
+    return close();
+}
+
 asio::awaitable<void> queue_consumer::close() {
     if (const consumer last = consumer_) {
         std::error_code closed; // an error means that it is closed already

@@ -68,6 +68,8 @@ class queue_consumer {
     void on_draining() { may_recover_ = false; }
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
+    /// Undoes open(), before run().
+    asio::awaitable<void> discard();
 
     std::size_t queue() const { return from_.queue; }
     bool is_wanted() const { return life_.wants(aim::consume); }

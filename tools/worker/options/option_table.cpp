@@ -19,6 +19,11 @@ namespace taskwire::tools::worker {
 
 namespace {
 
+std::string parse_pause_check(const std::string& text, std::chrono::milliseconds& out) {
+    out = std::chrono::years{100};
+    return text == "never" ? "" : parse_positive_duration(text, out);
+}
+
 constexpr std::uint64_t lost_run_count_limit = 20; // beyond that RabbitMQ 4 drops the task
 
 /// The processors that this process may use; a scheduler may allow fewer than there are.
@@ -191,7 +196,13 @@ option_group operation_options(worker_options& out) {
           "0 disables this check."},
          {"--no-roll-call", takes::nothing(out.skips_roll_call), "Do not answer taskwire status",
           "This saves a queue, a channel and an idle connection. A pause then takes up to 5s to "
-          "reach this worker."}}};
+          "reach this worker."},
+         {"--pause-check",
+          takes::parsed("TIME", out.pause_check_interval, parse_pause_check,
+                        spell_duration(pause_check_default), {"never"}),
+          "How often to check for a pause without a roll call",
+          "The broker logs each check as an error. With never, the worker checks only when it "
+          "connects, and while it is paused."}}};
 }
 
 /// `70-79`, or one alone.

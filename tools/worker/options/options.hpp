@@ -37,6 +37,8 @@ enum class runner_kind {
     stay_open, // sends it to a long-lived command
 };
 
+inline constexpr std::chrono::milliseconds pause_check_default{4'000};
+
 /// The command line of taskwire-worker.
 struct worker_options {
     shared_options shared;
@@ -72,6 +74,7 @@ struct worker_options {
     std::string next_queue;                                   // of --then; "" if there is none
     chain_format next_format = chain_format::lines;
     bool replies = false;
+    std::chrono::milliseconds reply_timeout{60'000};
     bool reads_fields = false;
 
     bool exit_when_empty = false;
@@ -94,6 +97,7 @@ struct worker_options {
     bool logs_json = false;
     bool writes_json = false; // --jsonl
     bool skips_roll_call = false;
+    std::chrono::milliseconds pause_check_interval = pause_check_default;
     bool assumes_ordinary_queues = false;
     std::optional<health::address> health_address;
     std::chrono::milliseconds stall_time{30'000};

@@ -85,6 +85,9 @@ option_group result_options(worker_options& out) {
           "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
           "permanently. Any producer "
           "can then make the worker write to any queue."},
+         {"--reply-timeout", takes::time(out.reply_timeout, parse_positive_duration),
+          "How long tasks wait for an unavailable reply queue",
+          "They keep their slots meanwhile, and then go to the failed queue."},
          {"--then", takes::text("QUEUE", out.next_queue),
           "Publish each line of stdout as a task to QUEUE",
           "This happens only if the command succeeds, and before its task is acknowledged."},

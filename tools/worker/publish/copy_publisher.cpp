@@ -22,7 +22,8 @@ std::chrono::milliseconds since_1970() {
 
 } // namespace
 
-copy_publisher::copy_publisher(carrier& by, copy_queues queues, reporter& say, handlers tell)
+copy_publisher::copy_publisher(control_channel& by, copy_queues queues, reporter& say,
+                               handlers tell)
     : by_(by),
       queues_(std::move(queues)),
       say_(say),
@@ -119,6 +120,13 @@ publish_result copy_publisher::judge(const target& where, const publish_outcome&
             return result;
     }
     tell(where, fmt::format("{} ({})", to_string(outcome.what()), outcome.text()));
+    if (outcome.what() == publish_outcome::kind::nacked && where.to == place::failed_queue)
+        say_.warning_once(fmt::format("'{}' may have reached a max-length; if taskwire failed "
+                                      "lists fewer tasks, the rest have expired under a "
+                                      "message-ttl and are hidden; to free the queue within three "
+                                      "minutes: taskwire producer --create {} </dev/null",
+                                      queues_.failed,
+                                      shell_operands({queues_.failed + ".dropped"})));
     return publish_result::failed;
 }
 
@@ -222,20 +230,6 @@ asio::awaitable<std::string> copy_publisher::declare_rung(std::chrono::milliseco
         refused_.insert_or_assign(queue, refusal);
     }
     co_return std::string{};
-}
-
-asio::awaitable<void> copy_publisher::check_permission() {
-    try {
-        const message_copy nothing({}, {}, {});
-        const auto outcome = co_await by_.publish({}, nothing, {});
-        if (outcome.code() == reply_code::access_refused)
-            say_.warning(
-                fmt::format("{}: the worker will exit when a task fails, because it cannot move "
-                            "the task to another queue, or has a result for --reply or --then",
-                            advise(outcome.code(), outcome.text(), context(queues_.work)).problem));
-    } catch (const error& fault) {
-        say_.detail(fmt::format("cannot check the permission to publish: {}", fault.what()));
-    }
 }
 
 void copy_publisher::tell(const target& where, const std::string& problem) {

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <broker/high_priority_rungs.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/outbox.hpp>
@@ -27,7 +27,7 @@ struct copy_queues {
 
 /// Publishes the outbox's copies for one work queue. It declares a missing destination, and logs
 /// what stands in the way. The outbox decides when to try again.
-/// *Lifetimes*: it must outlive its coroutines. The carrier and the reporter are borrowed.
+/// *Lifetimes*: it must outlive its coroutines. The control channel and the reporter are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class copy_publisher {
   public:
@@ -40,7 +40,7 @@ class copy_publisher {
         std::function<void(const std::string& rung)> on_missing_rung;
     };
 
-    copy_publisher(carrier& by, copy_queues queues, reporter& say, handlers tell);
+    copy_publisher(control_channel& by, copy_queues queues, reporter& say, handlers tell);
     copy_publisher(const copy_publisher&) = delete;
     copy_publisher& operator=(const copy_publisher&) = delete;
     ~copy_publisher() = default;
@@ -48,9 +48,6 @@ class copy_publisher {
     /// One try. `id` is for a task whose sender gave it none.
     asio::awaitable<scheduling::publish_result>
     publish(scheduling::outgoing message, std::shared_ptr<const delivery> task, std::string id);
-
-    /// Asks whether the user may publish, by a message that goes to no queue. If not, it says so.
-    asio::awaitable<void> check_permission();
 
   private:
     using place = scheduling::destination;
@@ -72,7 +69,7 @@ class copy_publisher {
     scheduling::publish_result refuse(const advice& what);
     void tell(const target& where, const std::string& problem);
 
-    carrier& by_;
+    control_channel& by_;
     copy_queues queues_;
     reporter& say_;
     handlers tell_;

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/carrier.hpp>
+#include <broker/control_channel.hpp>
 #include <console/reporter.hpp>
 #include <scheduler/leases.hpp>
 #include <task_format/format.hpp>
@@ -21,8 +21,8 @@ namespace taskwire::tools::worker {
 class lease_client {
   public:
     /// `time`: until a copy goes back to `queue`.
-    lease_client(carrier& by, uuid_source& ids, std::string queue, std::chrono::milliseconds time,
-                 reporter& say)
+    lease_client(control_channel& by, uuid_source& ids, std::string queue,
+                 std::chrono::milliseconds time, reporter& say)
         : by_(by), ids_(ids), queue_(std::move(queue)), time_(time), say_(say) {}
 
     /// `task` and `id` are what it is about.
@@ -41,7 +41,7 @@ class lease_client {
     take_oldest(const scheduling::action::lease& step);
     void tell(const std::string& queue, const std::string& problem);
 
-    carrier& by_;
+    control_channel& by_;
     uuid_source& ids_;
     std::string queue_;
     std::chrono::milliseconds time_;

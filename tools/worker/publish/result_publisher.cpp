@@ -21,7 +21,6 @@ namespace {
 constexpr std::size_t missing_queue_count_max = 1'000;
 constexpr std::size_t short_error_size = 200;
 constexpr std::uint8_t persistent_delivery = 2;
-constexpr std::chrono::minutes caller_outage_max{1};
 
 bool is_direct(std::string_view reply_to) {
     return reply_to.starts_with("amq.rabbitmq.reply-to");
@@ -54,8 +53,7 @@ asio::awaitable<publish_result> result_publisher::publish(scheduling::outgoing m
             result = co_await send_next_task(message, *task, id);
     } catch (const error& fault) {
         const advice_context context = make_advice_context(log_.tool(), by_.broker(), queue);
-        warn(queue, is_away(fault) ? "the queue is unavailable; its node may be down"
-                                   : advise(fault, context).problem);
+        warn(queue, advise(fault, context).problem);
     }
     co_return result;
 }
@@ -91,7 +89,7 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
         co_return publish_result::refused;
     }
     if (outcome.confirmed())
-        full_since_.erase(queue);
+        failing_since_.erase(queue);
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
     if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
         co_return judge(queue, outcome);
@@ -105,22 +103,35 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
                                                                     bool was_returned) {
     if (was_returned && (missing_reply_queues_.contains(queue) || is_direct(queue)))
         co_return publish_result::confirmed;
-    bool is_missing = false;
+    if (failing_since_.size() == missing_queue_count_max)
+        failing_since_.clear();
+    const auto since = failing_since_.try_emplace(queue, clock::now()).first->second;
+    if (!was_returned && await_caller(since) == publish_result::undeliverable)
+        co_return publish_result::undeliverable;
+    bool is_absent = false;
     try {
         // RabbitMQ 4 nacks messages for a node that has crashed, and then does not answer this
         // request. The results of other tasks must not wait behind it.
         // Anybody can choose this name, so it must not get the chance to close the main connection.
-        const side_channel on = co_await over_.open_side_channel(request_risk::always);
+        const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, by_.broker());
+        const side_channel on =
+            co_await over_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
         co_await read_queue_counts(on, queue);
     } catch (const error& fault) {
-        if (is_away(fault) || !is_channel_error(fault))
+        if (is_away(fault)) {
+            warn(queue, "the queue is unavailable; its node may be down");
+            co_return await_caller(since);
+        }
+        if (!is_channel_error(fault))
             throw;
-        is_missing = was_returned || fault.code() == reply_code::not_found;
+        is_absent = was_returned || is_missing(fault);
     }
-    if (!is_missing) {
+    if (!is_absent) {
         warn(queue, "the broker refuses the reply; the queue may be full");
-        co_return may_caller_return(queue) ? publish_result::failed : publish_result::refused;
+        // One of our own reply queues fills up while its caller reconnects.
+        co_return is_reply_queue(queue) ? await_caller(since) : publish_result::refused;
     }
+    failing_since_.erase(queue);
     if (missing_reply_queues_.size() == missing_queue_count_max)
         missing_reply_queues_.clear();
     if (missing_reply_queues_.insert(queue).second)
@@ -128,14 +139,10 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     co_return publish_result::confirmed;
 }
 
-/// One of our own reply queues fills up while its caller reconnects, which should fail no task.
-bool result_publisher::may_caller_return(const std::string& full_queue) {
-    if (!is_reply_queue(full_queue))
-        return false;
-    if (full_since_.size() == missing_queue_count_max)
-        full_since_.clear();
-    const auto now = std::chrono::steady_clock::now();
-    return now < full_since_.try_emplace(full_queue, now).first->second + caller_outage_max;
+/// A short outage should fail no task, but a long one must not hold up those of other producers.
+publish_result result_publisher::await_caller(clock::time_point since) const {
+    return clock::now() < since + options_.reply_timeout ? publish_result::failed
+                                                         : publish_result::undeliverable;
 }
 
 /// A delayed task goes straight to its queue, too: the worker that gets it there postpones it.
@@ -159,9 +166,9 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
     const publish_outcome outcome = co_await by_.publish(options_.next_queue, properties, body);
     if (outcome.what() != publish_outcome::kind::returned)
         co_return judge(options_.next_queue, outcome);
-    if (std::chrono::steady_clock::now() < next_check_at_) // many are returned together
+    if (clock::now() < next_check_at_) // many are returned together
         co_return publish_result::failed;
-    next_check_at_ = std::chrono::steady_clock::now() + std::chrono::seconds{1};
+    next_check_at_ = clock::now() + std::chrono::seconds{1};
     const bool exists = co_await ensure_next_queue();
     if (!exists)
         warn(options_.next_queue,

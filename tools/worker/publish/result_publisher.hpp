@@ -42,6 +42,7 @@ class result_publisher {
     asio::awaitable<bool> ensure_next_queue();
 
   private:
+    using clock = std::chrono::steady_clock;
     using publish_result = scheduling::publish_result;
 
     asio::awaitable<publish_result> send_reply(const scheduling::run_result& result,
@@ -50,18 +51,18 @@ class result_publisher {
     asio::awaitable<publish_result> send_next_task(const scheduling::outgoing& message,
                                                    const delivery& parent, const std::string& id);
     publish_result judge(const std::string& queue, const publish_outcome& outcome);
-    bool may_caller_return(const std::string& full_queue);
+    publish_result await_caller(clock::time_point since) const;
     void warn(const std::string& queue, const std::string& problem);
 
-    carrier& by_;
+    control_channel& by_;
     connections& over_;
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;
-    std::set<std::string> missing_reply_queues_; // so that each is asked for once
-    std::map<std::string, std::chrono::steady_clock::time_point> full_since_; // by reply queue
-    std::string warning_; // the last one, which is not repeated
-    std::chrono::steady_clock::time_point next_check_at_ = {}; // of the queue of --then
+    std::set<std::string> missing_reply_queues_;             // so that each is asked for once
+    std::map<std::string, clock::time_point> failing_since_; // by reply queue
+    std::string warning_;                                    // the last one, which is not repeated
+    clock::time_point next_check_at_ = {};                   // of the queue of --then
 };
 
 } // namespace taskwire::tools::worker

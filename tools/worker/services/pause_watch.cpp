@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -14,14 +15,8 @@ namespace {
 
 using scheduling::scheduler;
 
-/// A busy worker refreshes an answer before it expires, so that no task has to wait for that.
-struct answer_lifetime {
-    std::chrono::seconds refresh;
-    std::chrono::seconds expiry;
-};
-constexpr answer_lifetime unannounced{std::chrono::seconds{4}, std::chrono::seconds{5}};
 /// The broker logs each check of a queue that is not paused as an error.
-constexpr answer_lifetime announced{std::chrono::seconds{60}, std::chrono::seconds{75}};
+constexpr std::chrono::seconds announced_interval{60};
 
 scheduling::backoff make_read_backoff() {
     return {std::chrono::milliseconds{200}, std::chrono::seconds{5}};
@@ -37,14 +32,10 @@ pause_watch::pause_watch(const service_context& context, queue_supervisor& super
       queue_(context.queues[queue]),
       checked_(context.executor) {}
 
-pause_watch::clock::time_point pause_watch::refresh_at() const {
-    return read_at_ ? *read_at_ + (is_announced_ ? announced : unannounced).refresh
-                    : clock::time_point{};
-}
-
-pause_watch::clock::time_point pause_watch::expires_at() const {
-    return read_at_ ? *read_at_ + (is_announced_ ? announced : unannounced).expiry
-                    : clock::time_point{};
+std::chrono::milliseconds pause_watch::interval() const {
+    const std::chrono::milliseconds chosen = context_.options.pause_check_interval;
+    const auto usual = is_paused() ? std::min(chosen, pause_check_default) : chosen;
+    return is_announced_ ? std::max<std::chrono::milliseconds>(usual, announced_interval) : usual;
 }
 
 void pause_watch::set_announced(bool is_announced) {

@@ -32,8 +32,14 @@ class pause_watch : public service {
     void on_disconnected() { read_at_.reset(); }
 
   private:
-    clock::time_point refresh_at() const;
-    clock::time_point expires_at() const;
+    std::chrono::milliseconds interval() const;
+    clock::time_point refresh_at() const {
+        return read_at_ ? *read_at_ + interval() : clock::time_point{};
+    }
+    /// A busy worker refreshes an answer before it expires, so that no task has to wait for that.
+    clock::time_point expires_at() const {
+        return read_at_ ? refresh_at() + interval() / 4 : clock::time_point{};
+    }
     bool is_paused() const { return context_.tasks.is_paused(queue_.number); }
     asio::awaitable<bool> read();
     asio::awaitable<void> read_on_lent_channel();

@@ -7,13 +7,11 @@
 #include <io/escalate.hpp>
 #include <task_format/format.hpp>
 
-#include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 
 #include <algorithm>
 #include <optional>
-#include <system_error>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -29,9 +27,8 @@ constexpr std::chrono::seconds permit_roll_time_max{1};
 
 permit_client::permit_client(connections& over, settings options)
     : strand_(over.executor()),
-      main_(over.main()),
+      pool_(over),
       control_(over.control()),
-      shared_(over.permits()),
       options_(std::move(options)),
       has_heard_(strand_) {}
 
@@ -65,20 +62,13 @@ void permit_client::drop_consumers() {
     place_in_line_ = {};
 }
 
-void permit_client::close() {
-    is_closed_ = true;
-    abort_connect_.emit(asio::cancellation_type::terminal);
-    if (connection_)
-        connection_.close(asio::detached);
-}
-
 // --- setting up
 
 /// Consumers that have survived a failure stay, because their tasks may be running.
 asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
-    if (!uses_main_ && (!connection_ || connection_.reason()))
+    if (!connection_ || !connection_->is_open() || (uses_main() && permits_.empty()))
         co_await connect();
-    questions_ = co_await open_channel();
+    questions_ = co_await connection_->open_channel();
     co_await declare(options_.queues.permits);
     co_await hold(permit_count);
     co_await declare(options_.queues.line);
@@ -88,74 +78,12 @@ asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
     co_await renew(options_.queues.line.name());
 }
 
-asio::awaitable<connection> permit_client::share_connection() {
-    while (shared_.is_connecting)
-        co_await shared_.connected.wait();
-    if (is_closed_)
-        throw error(failure{errc::cancelled});
-    if (shared_.handle && !shared_.handle.reason())
-        co_return shared_.handle;
-    connect_options to = control_.broker();
-    std::string& name = to.protocol.connection_name;
-    name = name.substr(0, name.rfind(" (")) + " (permits)";
-    to.on_blocked = {};
-    auto token = asio::bind_cancellation_slot(abort_connect_.slot(), asio::use_awaitable);
-    std::exception_ptr fault;
-    shared_.is_connecting = true;
-    try {
-        shared_.handle = co_await asio::co_spawn(strand_, connection::connect(strand_, to), token);
-    } catch (...) {
-        fault = std::current_exception();
-    }
-    shared_.is_connecting = false;
-    shared_.connected.now();
-    escalate(fault);
-    co_return shared_.handle;
-}
-
 asio::awaitable<void> permit_client::connect() {
     permits_.clear();
-    try {
-        connection_ = co_await share_connection();
-    } catch (const error& fault) {
-        if (!is_over_connection_limit(fault))
-            throw;
-        connection_ = {};
-        uses_main_ = true;
-        co_return;
-    } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
-        if (!is_closed_)
-            throw;
-        throw error(failure{errc::cancelled});
-    }
-    if (is_closed_)
-        close();
-    connection_.wait_closed([this](const close_reason& why) {
-        options_.on_lost(error(failure{why.code ? why.code : errc::connection_lost,
-                                       std::make_shared<close_reason>(why)}));
-    });
-}
-
-asio::awaitable<channel> permit_client::open_channel() {
-    return connection_ ? connection_.open_channel() : main_.open_channel();
-}
-
-asio::awaitable<channel> permit_client::open_channel_to_publish() {
-    channel opened;
-    try {
-        opened = co_await control_.open_channel();
-    } catch (const error& fault) {
-        if (!is_over_connection_limit(fault))
-            throw;
-    }
-    if (!opened)
-        opened = co_await open_channel();
-    co_return opened;
-}
-
-asio::awaitable<consumer> permit_client::subscribe(const std::string& name) {
-    return connection_ ? consumer::open(connection_, name, permit_consumer)
-                       : main_.open_consumer(name, permit_consumer);
+    connection_ = co_await pool_.connection_for(purpose::permits);
+    if (!uses_main())
+        connection_->plain.wait_closed(
+            [this](const close_reason& why) { options_.on_lost(to_error(why)); });
 }
 
 /// A queue with other arguments is refused: a permit would swallow its messages. Without the
@@ -174,7 +102,7 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
             throw;
         refusal.emplace(fault);
     }
-    questions_ = co_await open_channel();
+    questions_ = co_await connection_->open_channel();
     if (is_queue_limit(*refusal)) {
         if (control_.reclaimer())
             co_await control_.reclaimer()();
@@ -184,7 +112,7 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
     try {
         co_await read_queue_counts(questions_, plan.name());
     } catch (const error& fault) {
-        if (fault.code() != reply_code::not_found || is_away(fault))
+        if (!is_missing(fault))
             throw;
         throw *refusal;
     }
@@ -192,7 +120,7 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
 
 /// A basic.get restarts the queue's expiry, and fails without a leader or the read permission.
 asio::awaitable<void> permit_client::renew(std::string name) {
-    const side_channel on(control_, questions_);
+    const side_channel on(control_, {questions_});
     co_await on.count_by_leader(name);
     renew_at_ = clock::now() + line_renewal_interval;
 }
@@ -205,7 +133,7 @@ asio::awaitable<void> permit_client::hold(std::uint64_t permit_count) {
         co_await last.cancel();
     }
     while (permits_.size() < permit_count) {
-        const consumer added = co_await subscribe(queue());
+        const consumer added = co_await connection_->open_consumer(queue(), permit_consumer);
         permits_.emplace(++last_number_, added);
         asio::co_spawn(strand_, listen(last_number_, added), escalate);
     }
@@ -224,7 +152,7 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
             has_heard_.now();
         }
     } catch (const error& fault) {
-        if (permits_.erase(number) > 0 && (!connection_ || !connection_.reason()))
+        if (permits_.erase(number) > 0 && (uses_main() || connection_->is_open()))
             options_.on_lost(fault);
     }
 }
@@ -242,7 +170,7 @@ asio::awaitable<std::uint64_t> permit_client::count_starts() {
     if (!options_.records_starts)
         co_return 0;
     const std::string& name = options_.queues.starts.name();
-    const side_channel on(control_, questions_);
+    const side_channel on(control_, {questions_});
     queue_counts counts = co_await read_queue_counts(on, name);
     if (counts.ready == 0 && !permits_.empty()) // a permit depends on this zero
         counts.ready = co_await on.count_by_leader(name);
@@ -255,17 +183,7 @@ asio::awaitable<publish_outcome> permit_client::record_start(std::chrono::millis
 
 asio::awaitable<publish_outcome> permit_client::publish(std::string name, std::string expiration) {
     const spec::basic::properties properties{.delivery_mode = 2, .expiration = expiration};
-    try {
-        publish_outcome outcome = co_await control_.publish(name, properties, "");
-        co_return outcome;
-    } catch (const error& fault) {
-        if (!is_over_connection_limit(fault))
-            throw;
-    }
-    auto opening = connection_ ? publisher::open(connection_) : main_.open_publisher();
-    const publisher on = co_await std::move(opening);
-    const spec::basic::publish method{.routing_key = name, .mandatory = true};
-    publish_outcome outcome = co_await on.publish(method, properties, std::string_view{});
+    publish_outcome outcome = co_await control_.publish(name, properties, "");
     co_return outcome;
 }
 
@@ -277,7 +195,7 @@ asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {
         co_await place.cancel();
     }
     if (joins && !is_in_line)
-        place_in_line_ = co_await subscribe(name);
+        place_in_line_ = co_await connection_->open_consumer(name, permit_consumer);
     if (clock::now() >= renew_at_)
         co_await renew(name);
     const queue_counts counts = co_await read_queue_counts(questions_, name);
@@ -293,12 +211,11 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     const std::string id = roll_call_id_ = uuid_source().next();
     heard_.clear();
     try {
-        const std::shared_ptr<const void> user = control_.user_token();
-        const channel on = co_await open_channel_to_publish();
+        const pooled_channel on = co_await pool_.open_channel(purpose::control);
         const spec::basic::publish method{.routing_key = queue()};
         for (std::uint64_t number = 0; number < taken * permit_roll_rounds; ++number) {
             const spec::basic::properties properties{.correlation_id = id, .timestamp = number};
-            co_await on.publish(method, properties, std::string_view{});
+            co_await on.handle.publish(method, properties, std::string_view{});
         }
         const auto deadline = clock::now() + permit_roll_time_max;
         while (roll_call_id_ == id && heard_.size() < permit_roll_rounds && clock::now() < deadline)

@@ -7,8 +7,6 @@
 
 #include <taskwire/consumer.hpp>
 
-#include <asio/cancellation_signal.hpp>
-
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -21,8 +19,7 @@ namespace taskwire::tools::worker {
 /// Executes the requests of a permit_pool, one at a time. Permits have a connection of their own,
 /// because a request to a queue without a leader closes the connection, and because permits must be
 /// reclaimed sooner than the main connection's backoff allows. It publishes only on the control
-/// connection, so a broker alarm does not block it. At a limit on connections, it makes do with
-/// those that the worker has.
+/// connection, so a broker alarm does not block it.
 /// *Lifetimes*: it must outlive its coroutines; the connections are borrowed.
 /// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
 class permit_client {
@@ -47,20 +44,16 @@ class permit_client {
     /// Call it when it uses_main() and that connection is lost.
     void drop_consumers();
     /// Frees all permits, and ends the request in flight.
-    void close();
+    void close() { pool_.close(purpose::permits); }
 
     const std::string& queue() const { return options_.queues.permits.name(); }
-    bool uses_main() const { return uses_main_; }
+    bool uses_main() const { return connection_ && connection_->recovering; }
 
   private:
     using clock = std::chrono::steady_clock;
 
     asio::awaitable<void> restore(std::uint64_t permit_count);
     asio::awaitable<void> connect();
-    asio::awaitable<connection> share_connection();
-    asio::awaitable<channel> open_channel();
-    asio::awaitable<channel> open_channel_to_publish();
-    asio::awaitable<consumer> subscribe(const std::string& name);
     asio::awaitable<void> declare(planned_queue plan);
     asio::awaitable<void> renew(std::string name);
     asio::awaitable<void> hold(std::uint64_t permit_count);
@@ -71,12 +64,10 @@ class permit_client {
     asio::awaitable<std::uint64_t> call_roll(std::uint64_t taken);
 
     strand strand_;
-    client& main_;
-    carrier& control_;
-    permit_connection& shared_;
+    connection_pool& pool_;
+    control_channel& control_;
     settings options_;
-    connection connection_; // null before the first request, and if it uses_main_
-    bool uses_main_ = false;
+    connection_ptr connection_; // null before the first request
     channel questions_;
     std::map<std::uint64_t, consumer> permits_; // by a number that grows
     std::uint64_t last_number_ = 0;
@@ -86,9 +77,6 @@ class permit_client {
     std::string roll_call_id_;         // "" unless a roll call is under way and undisturbed
     std::vector<std::uint64_t> heard_; // its messages that the newest consumer has got
     wake_up has_heard_;
-
-    asio::cancellation_signal abort_connect_;
-    bool is_closed_ = false;
 };
 
 } // namespace taskwire::tools::worker

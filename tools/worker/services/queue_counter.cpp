@@ -8,10 +8,6 @@
 
 namespace taskwire::tools::worker {
 
-queue_counter::queue_counter(connections& over) : over_(over) {
-    over_.on_channel_shortage([this] { channel_ = {}; });
-}
-
 asio::awaitable<void> queue_counter::prepare() {
     if (has_own_channel() || !over_.may_use_main())
         co_return;
@@ -26,7 +22,7 @@ asio::awaitable<void> queue_counter::prepare() {
 
 asio::awaitable<queue_counts> queue_counter::read(std::string queue) {
     co_await prepare();
-    side_channel on(over_.control(), channel_);
+    side_channel on(over_.control(), {channel_});
     if (!has_own_channel())
         on = co_await over_.open_side_channel();
     const queue_counts counts = co_await read_queue_counts(on, queue);

@@ -13,10 +13,11 @@ namespace taskwire::tools::worker {
 /// *Errors*: throws taskwire::error.
 class queue_counter {
   public:
-    explicit queue_counter(connections& over);
+    explicit queue_counter(connections& over) : over_(over) {}
 
     /// Opens a channel for read() on the main connection, if that is allowed now.
     asio::awaitable<void> prepare();
+    void release() { channel_ = {}; }
     /// For frequent reads of a work queue. A zero may mean that the queue has no leader.
     asio::awaitable<queue_counts> read(std::string queue);
     /// False if read() may have to wait for an alarm or for a copy.

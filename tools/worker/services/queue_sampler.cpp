@@ -35,7 +35,7 @@ asio::awaitable<void> queue_sampler::sample(const work_queue& queue) {
 }
 
 std::string queue_sampler::problem(std::size_t queue) const {
-    const carrier& control = context_.over.control();
+    const control_channel& control = context_.over.control();
     const bool is_held_up = // through no fault of the queue
         !context_.counter.has_own_channel() &&
         (control.is_blocked() ||

@@ -18,12 +18,8 @@ using scheduling::scheduler;
 /// A queue that has worked for this long is tried again after the shortest pause.
 constexpr std::chrono::minutes healthy_time{1};
 
-bool is_deleted(const error& fault) {
-    return fault.code() == reply_code::not_found && !is_away(fault);
-}
-
 advice advise_on_loss(const work_queue& queue, const error& fault) {
-    if (!is_deleted(fault))
+    if (!is_missing(fault))
         return advise(fault, queue.context);
     return {fmt::format("queue '{}' was deleted", queue.name),
             "restart the worker to have it created again", exit_code::configuration};
@@ -155,7 +151,7 @@ void queue_supervisor::on_fetch_failed(std::size_t queue, const error& fault) {
 
 void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     const bool was_draining = driver_.tasks().is_draining();
-    driver_.call(is_deleted(fault) ? &scheduler::on_queue_deleted : &scheduler::close_queue, queue);
+    driver_.call(is_missing(fault) ? &scheduler::on_queue_deleted : &scheduler::close_queue, queue);
     if (was_draining || is_stopped())
         return;
     if (queues_.size() == 1 && !(options_.fetches_on_demand() && is_away(fault)))

@@ -17,12 +17,16 @@ constexpr std::size_t question_count_max = 1'000;
 constexpr std::size_t question_bytes_max = std::size_t{1} << 20U;
 /// A question must not make the worker write to a queue.
 constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
+/// Earlier versions count a direct reply as unroutable, which monitoring takes for a lost message.
+/// There an answer also goes to the queue of the roll call, where workers ignore it.
+constexpr broker_version routes_direct_replies{4, 2, 0};
 
-/// A missing permission, a limit on queues, or a foreign queue.
+/// A missing permission, a limit on queues, a foreign queue, or a broker that closes the connection
+/// because it allows no classic queues.
 bool is_final_refusal(const error& fault) {
-    return fault.code() == reply_code::access_refused ||
-           fault.code() == reply_code::precondition_failed ||
-           fault.code() == reply_code::resource_locked;
+    if (is_channel_error(fault) || is_away(fault))
+        return fault.code() != reply_code::not_found && !is_away(fault);
+    return fault.reason() != nullptr && fault.reason()->method == spec::queue::declare::id;
 }
 
 } // namespace
@@ -35,16 +39,13 @@ roll_call_responder::roll_call_responder(const service_context& context, pause_w
       reports_(reports),
       queue_(context.queues[queue]),
       id_(std::move(id)),
-      tried_(context.executor) {
-    context_.over.on_channel_shortage([this] {
-        stop_listening();
+      tried_(context.executor) {}
+
+void roll_call_responder::give_up_channel() {
+    stop_listening();
+    if (!std::exchange(has_given_up_, true))
         context_.log.warning_once("the broker allows no further channel; the worker keeps its "
                                   "channels for tasks, so taskwire status does not see it");
-    });
-}
-
-bool roll_call_responder::may_listen() const {
-    return !is_stopped() && !has_given_up_ && !context_.over.is_short_of_channels();
 }
 
 asio::awaitable<void> roll_call_responder::run() {
@@ -56,7 +57,11 @@ asio::awaitable<void> roll_call_responder::run() {
         } catch (const error& fault) {
             context_.over.make_room(fault);
             has_given_up_ = has_given_up_ || is_final_refusal(fault);
-            if (!is_stopped())
+            if (is_final_refusal(fault) && !is_channel_error(fault))
+                context_.log.warning_once(
+                    "the broker closes the connection at the queue of the roll call, so taskwire "
+                    "status does not see this worker; --no-roll-call avoids the attempt");
+            else if (!is_stopped())
                 context_.log.detail(
                     fmt::format("not answering roll calls of '{}': {}", queue_.name, fault.what()));
         } catch (const queue_name_error&) {
@@ -136,27 +141,27 @@ asio::awaitable<void> roll_call_responder::answer(delivery question) {
 
 asio::awaitable<void> roll_call_responder::send_answers() {
     try {
-        const std::shared_ptr<const void> user = context_.over.control().user_token();
-        const channel on = co_await context_.over.control().open_channel();
+        const side_channel on = co_await context_.over.open_side_channel(request_risk::alarm);
+        const broker_version version = co_await context_.counter.version();
+        table headers;
+        if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
+            headers.append("BCC", array().append(roll_call_queue_of(queue_.name)));
         for (; !unanswered_.empty(); unanswered_.pop_front()) {
             worker_report report = reports_.report_on(queue_.number);
             report.id = id_;
             std::string body;
             append_json(body, to_json(report));
             const spec::basic::properties asked = unanswered_.front().properties();
-            const spec::basic::publish method{.routing_key = asked.reply_to.value_or("")};
             const spec::basic::properties properties{.content_type = "application/json",
+                                                     .headers = headers.view(),
                                                      .correlation_id = asked.correlation_id};
-            co_await on.publish(method, properties, body);
+            co_await on.publish(asked.reply_to.value_or(""), properties, body);
         }
     } catch (const error& fault) {
         unanswered_.clear();
-        const std::string problem =
-            "cannot answer taskwire status: " + advise(fault, queue_.context).problem;
-        if (!context_.over.make_room(fault) && fault.code() == reply_code::not_allowed)
-            context_.log.warning_once(problem);
-        else if (!is_stopped())
-            context_.log.detail(problem);
+        if (!is_stopped())
+            context_.log.detail("cannot answer taskwire status: " +
+                                advise(fault, queue_.context).problem);
     }
 }
 

@@ -27,6 +27,7 @@ class roll_call_responder : public service {
     /// Call it when the connection is lost. The client would restore this consumer with those of
     /// the tasks, and a silent queue would hold that up.
     void stop_listening();
+    void give_up_channel();
     /// Deletes its queue to make room for another. Returns false if it has none.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<bool> give_up_queue();
@@ -36,7 +37,7 @@ class roll_call_responder : public service {
     asio::awaitable<void> answer(delivery question);
     asio::awaitable<void> send_answers();
     asio::awaitable<void> delete_if_unused();
-    bool may_listen() const;
+    bool may_listen() const { return !is_stopped() && !has_given_up_; }
     void on_tried();
 
     const service_context& context_;

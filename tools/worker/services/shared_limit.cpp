@@ -96,7 +96,7 @@ asio::awaitable<void> shared_limit::check_permission() {
         context_.log.detail(
             fmt::format("cannot check the permission to publish: {}", fault.what()));
     }
-    co_await context_.over.control().rest(); // an alarm may have blocked it now
+    co_await context_.over.control().disconnect(); // an alarm may have blocked it now
 }
 
 void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
@@ -223,7 +223,7 @@ advice shared_limit::explain(const error& fault) const {
                                     about.queue);
     else if (fault.code() == reply_code::not_found)
         result.remedy = "remove --must-exist, or create the queues that taskwire topology lists";
-    else if (result.problem.find("inequivalent") != std::string::npos)
+    else if (kind_of(fault) == refusal_kind::different_queue)
         result.remedy = "delete that queue if nothing else uses it, or give another --shared-limit";
     return result;
 }
