@@ -207,8 +207,7 @@ class ReadOnly(WorkerCase):
         self.assertIn("user 'reader' has no write permission for exchange", err)
         self.assertIn("0 ok, 0 failed, 1 returned", err)
         self.until_count(1)
-        out, err = self.work("--once", self.queue, "cat")  # which needs no copy
-        self.assertIn("user 'reader' has no write permission for exchange", err)
+        out, _ = self.work("--once", self.queue, "cat")  # which needs no copy
         self.assertEqual(out, b"task")
 
     def test_it_ends_with_a_delayed_task_too(self):

@@ -63,9 +63,9 @@ class Script(ProcessCase):
                 self.assertEqual(self.work("--once", "q", "cat")[0], b"task")
 
     def test_a_queue_that_another_makes_at_the_same_time_is_used(self):
-        answers = iter([404, 406, 406])  # look up the queue; create its failed queue; create it
-        self.serve({DECLARE: lambda channel: closing(CHANNEL_CLOSE, channel, next(answers),
-                                                        b"inequivalent arg 'x' for queue 'q'"),
+        missing, different = (404, b"no queue 'q'"), (406, b"inequivalent arg 'x' for queue 'q'")
+        answers = iter([missing, different, different])  # look up the queue; create its failed queue; create it
+        self.serve({DECLARE: lambda channel: closing(CHANNEL_CLOSE, channel, *next(answers)),
                     CONSUME: self.gives_a_task})
         out, _ = self.work("--once", "q", "cat")
         self.assertEqual(out, b"task")
@@ -74,7 +74,7 @@ class Script(ProcessCase):
         for version, is_said in ((b"3.13.7", False), (b"4.0.5", True)):
             with self.subTest(version=version):
                 self.serve({DECLARE: first_then(
-                    lambda channel: closing(CHANNEL_CLOSE, channel, 404, b"no"), DECLARE),
+                    lambda channel: closing(CHANNEL_CLOSE, channel, 404, b"no queue 'q'"), DECLARE),
                             CONSUME: self.gives_a_task}, version)
                 self.work("--once", "q", "cat")
                 declared = [each for each in self.server.heard if b"\x08q.failed" in each]
