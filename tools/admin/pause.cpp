@@ -76,7 +76,8 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
                                 count_of(silent, "worker")));
     if (const std::uint64_t others = after.other_consumers().value_or(0); pauses && others > 0)
         log.warning(fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
-                                "the pause; workers without the roll call pause within 5s",
+                                "the pause; workers without the roll call pause within 5s, unless "
+                                "--pause-check says otherwise",
                                 count_of(others, "consumer"), after.queue));
 }
 

@@ -65,6 +65,9 @@ advice on_ack_timeout(std::optional<std::uint64_t> limit_ms, const advice_contex
 std::optional<advice> on_refused_request(const refusal_details& found,
                                          const advice_context& context) {
     const std::string& name = found.name.empty() ? context.queue : found.name;
+    // --url-file can have changed the user. A long text is cut.
+    const std::string& user =
+        found.words.ends_with('\'') && !found.owner.empty() ? found.owner : context.user;
     switch (found.kind) {
     case refusal_kind::no_queue:
         return advice{
@@ -92,12 +95,12 @@ std::optional<advice> on_refused_request(const refusal_details& found,
         return advice{found.words, "publish to an exchange that is bound to it",
                       exit_code::configuration};
     case refusal_kind::no_permission:
-        return advice{fmt::format("user '{}' has no {} permission for {}", context.user,
-                                  found.permission, name),
-                      fmt::format("its {} pattern must match that name; to see it: rabbitmqctl "
-                                  "list_user_permissions {}",
-                                  found.permission, shell_operands({context.user})),
-                      exit_code::no_permission};
+        return advice{
+            fmt::format("user '{}' has no {} permission for {}", user, found.permission, name),
+            fmt::format("its {} pattern must match that name; to see it: rabbitmqctl "
+                        "list_user_permissions {}",
+                        found.permission, shell_operands({user})),
+            exit_code::no_permission};
     case refusal_kind::queue_limit:
         return on_queue_limit(found, context);
     case refusal_kind::ack_timeout:
@@ -228,6 +231,10 @@ advice on_our_code(errc code, std::string_view text, const advice_context& conte
                     context.hosts),
                 "a long token needs a higher initial_frame_max in the broker's rabbitmq.conf",
                 exit_code::no_permission};
+        if (context.user.empty())
+            return {fmt::format("login refused at {}", context.hosts),
+                    "the URL has no user; if its password is a token, that may have expired",
+                    exit_code::no_permission};
         return {fmt::format("login refused for user '{}' at {}", context.user, context.hosts),
                 "check the user and the password in the URL; 'guest' works only from localhost",
                 exit_code::no_permission};

@@ -110,7 +110,8 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
             watch_credentials();
             co_return;
         } catch (const error& fault) {
-            if (is_login_refused(fault) && credentials_.on_refused(attempt->login) && count == 1)
+            if (is_login_refused(fault) && credentials_.on_refused(attempt->login, fault) &&
+                count == 1)
                 continue;
             const connection_ptr host = find_host(use);
             if (own.is_closed || (host && rule == sharing::never))
@@ -211,8 +212,8 @@ void connection_pool::on_event(pooled_connection& connection, const any_client_e
             if (each.shares_until) // the refusal may have been the start of this outage
                 each.shares_until = clock::now();
     } else if (const auto* waiting = std::get_if<client_event::waiting>(&event)) {
-        if (is_login_refused(to_error(waiting->why)))
-            credentials_.on_refused(connection.login);
+        if (const error fault = to_error(waiting->why); is_login_refused(fault))
+            credentials_.on_refused(connection.login, fault);
     } else if (std::holds_alternative<client_event::recovered>(event)) {
         connection.is_lost = false;
         credentials_.on_accepted(connection.login);
@@ -239,7 +240,7 @@ asio::awaitable<void> connection_pool::renew_credentials() {
             if (kind_of(fault) == refusal_kind::connection_limit) // that follows the login
                 credentials_.on_accepted(trial->login);
             else if (is_login_refused(fault))
-                credentials_.on_refused(trial->login);
+                credentials_.on_refused(trial->login, fault);
         }
     }
     for (const slot& each : slots_)

@@ -91,11 +91,12 @@ void credential_store::on_accepted(const proto::credentials& used) {
     log_.info(fmt::format("using the new credentials in {}", path_));
 }
 
-bool credential_store::on_refused(const proto::credentials& used) {
+bool credential_store::on_refused(const proto::credentials& used, const error& refusal) {
     prefers_candidate_ = !candidate_ || !are_equal(used, *candidate_);
     if (!prefers_candidate_ && !std::exchange(is_refusal_reported_, true))
         log_.warning(fmt::format(
-            "login refused with the new credentials in {}; keeping the old ones for now", path_));
+            "login refused with the new credentials in {}, so the old ones stay for now: {}", path_,
+            refusal.what()));
     return candidate_.has_value();
 }
 

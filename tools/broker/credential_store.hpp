@@ -3,6 +3,7 @@
 #include <console/reporter.hpp>
 
 #include <taskwire/connect_options.hpp>
+#include <taskwire/failure.hpp>
 
 #include <chrono>
 #include <optional>
@@ -30,7 +31,7 @@ class credential_store {
 
     void on_accepted(const proto::credentials& used);
     /// Returns true if there are other ones to try.
-    bool on_refused(const proto::credentials& used);
+    bool on_refused(const proto::credentials& used, const error& refusal);
 
   private:
     void reload();

@@ -123,6 +123,7 @@ refusal_details parse_refusal(const close_reason& why) {
         break;
     case refusal_kind::no_permission: // "access to queue 'q' in vhost '/' refused for user 'app'"
         result.name = name_between(words, "access to ", " refused for user");
+        result.owner = name_between(words, " refused for user '", "'");
         result.permission = refused_right(words, why.method);
         break;
     case refusal_kind::queue_limit: { // "queue limit in vhost 'v' (100)", or "in cluster (100)"

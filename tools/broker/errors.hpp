@@ -39,7 +39,7 @@ struct refusal_details {
     /// Of a queue or an exchange; with no_permission "queue 'q' in vhost '/'", and with
     /// channel_limit the node.
     std::string name = {};
-    std::string owner = {};      // of a limit: the vhost, or the user
+    std::string owner = {};      // the vhost of a queue_limit, otherwise the user
     std::string permission = {}; // configure, write or read
     std::optional<std::uint64_t> limit = {};
 };

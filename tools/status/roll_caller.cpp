@@ -9,6 +9,8 @@ namespace taskwire::tools::status {
 namespace {
 
 constexpr int round_count_max = 5;
+/// The broker keeps a blocked connection after its close, so a short command must not block two.
+constexpr std::chrono::seconds alarm_pause{10};
 
 bool is_complete(const roll_call& call) {
     return call.refusal || call.is_unroutable || call.answers.size() >= call.listener_count;
@@ -20,7 +22,7 @@ bool is_complete(const roll_call& call) {
 /// questions come in between, some get two and some none; then it asks again.
 asio::awaitable<void> roll_caller::ask(std::span<roll_call> calls,
                                        std::chrono::milliseconds time_max) {
-    if (std::ranges::all_of(calls, is_complete))
+    if (std::ranges::all_of(calls, is_complete) || std::chrono::steady_clock::now() < silent_until_)
         co_return;
     try {
         co_await open();
@@ -41,6 +43,7 @@ asio::awaitable<void> roll_caller::ask(std::span<roll_call> calls,
     was_blocked_ = pool_.is_blocked(use_);
     if (pool_.is_blocked(purpose::control)) {
         use_ = purpose::roll_call;
+        silent_until_ = std::chrono::steady_clock::now() + alarm_pause;
         rpc_ = {};
         co_await pool_.disconnect(purpose::control);
     }

@@ -52,6 +52,7 @@ class roll_caller {
     rpc_client rpc_;
     wake_up answered_;
     std::size_t open_count_ = 0; // of questions
+    std::chrono::steady_clock::time_point silent_until_ = {};
     bool was_blocked_ = false;
 };
 
