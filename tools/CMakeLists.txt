@@ -1,8 +1,19 @@
-# The program `taskwire`. Of taskwire::client it uses only the public headers and the task format.
+# The program `taskwire`. Of taskwire::client it uses only the public headers, the task format,
+# and for HTTP the connector.
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_path(TASKWIRE_CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED
     DOC "Folder of CLI11's headers (Debian: libcli11-dev)")
+find_path(TASKWIRE_HTTP_PARSER_INCLUDE_DIR http_parser.h DOC "Folder of http-parser's header")
+find_library(TASKWIRE_HTTP_PARSER_LIBRARY NAMES libhttp_parser.a http_parser
+    DOC "http-parser's library, preferably the static one")
+if(NOT TASKWIRE_HTTP_PARSER_INCLUDE_DIR OR NOT TASKWIRE_HTTP_PARSER_LIBRARY)
+    message(FATAL_ERROR "The program taskwire needs http-parser. Install it (Debian: "
+        "libhttp-parser-dev), or build only the library with -DTASKWIRE_BUILD_TOOLS=OFF.")
+endif()
+add_library(taskwire_http_parser INTERFACE)
+target_include_directories(taskwire_http_parser SYSTEM INTERFACE ${TASKWIRE_HTTP_PARSER_INCLUDE_DIR})
+target_link_libraries(taskwire_http_parser INTERFACE ${TASKWIRE_HTTP_PARSER_LIBRARY})
 
 # By default only fmt's headers are used, because the name of its library changes with each release
 # of a distribution.
@@ -93,6 +104,9 @@ taskwire_add_room(broker
         high_priority_rungs.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
         retry_delays.cpp side_channel.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_task_format)
+taskwire_add_room(management
+    SOURCES api.cpp api_url.cpp http_request.cpp policies.cpp
+    USES taskwire_tools_broker taskwire_http_parser)
 taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
@@ -195,7 +209,7 @@ target_include_directories(taskwire-quickstart PRIVATE .)
 target_include_directories(taskwire-quickstart SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire-quickstart PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 target_link_libraries(taskwire-quickstart PRIVATE
-    taskwire::client taskwire_fmt nlohmann_json::nlohmann_json)
+    taskwire::client taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
 
 # The manual pages and completions in share/ are committed, so that a cross build need not run this.
 if(TASKWIRE_BUILD_TESTS)

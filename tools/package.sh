@@ -21,13 +21,14 @@ Installs what is missing (Debian 12), and writes into build/packages:
 END
 }
 
-# Unpacks Debian's OpenSSL for arm64 into a folder. apt gets lists of its own there, so that the
-# system needs no second architecture.
-fetch_arm64_openssl() { # fetch_arm64_openssl FOLDER
+# Unpacks Debian's OpenSSL and http-parser for arm64 into a folder. apt gets lists of its own there,
+# so that the system needs no second architecture.
+fetch_arm64_libraries() { # fetch_arm64_libraries FOLDER
     local -a apt=(apt-get -o APT::Architecture=arm64 -o APT::Architectures=arm64
         -o "Dir::State::Lists=$1/lists" -o Dir::State::Status=/dev/null -o "Dir::Cache=$1")
     rm -rf "$1" && mkdir -p "$1/lists/partial" &&
-        (cd "$1" && "${apt[@]}" update && "${apt[@]}" download libssl-dev && dpkg -x libssl-dev_*.deb .) &&
+        (cd "$1" && "${apt[@]}" update && "${apt[@]}" download libssl-dev libhttp-parser-dev &&
+            dpkg -x libssl-dev_*.deb . && dpkg -x libhttp-parser-dev_*.deb .) &&
         cp "$1"/usr/include/aarch64-linux-gnu/openssl/* "$1/usr/include/openssl"
 }
 
@@ -44,15 +45,16 @@ pack_native() {
 
 pack_arm64() {
     local build=$root/build/arm64
-    local openssl=$build/openssl
+    local libraries=$build/libraries
     step arm64
     "$root/tests/support/packages.sh" arm64
-    quietly "$log" fetch_arm64_openssl "$openssl"
+    quietly "$log" fetch_arm64_libraries "$libraries"
     quietly "$log" cmake -S "$root" --preset release -B "$build" -DCMAKE_SYSTEM_NAME=Linux \
         -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
-        "-DOPENSSL_INCLUDE_DIR=$openssl/usr/include" \
-        "-DOPENSSL_SSL_LIBRARY=$openssl/usr/lib/aarch64-linux-gnu/libssl.a" \
-        "-DOPENSSL_CRYPTO_LIBRARY=$openssl/usr/lib/aarch64-linux-gnu/libcrypto.a"
+        "-DTASKWIRE_HTTP_PARSER_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libhttp_parser.a" \
+        "-DOPENSSL_INCLUDE_DIR=$libraries/usr/include" \
+        "-DOPENSSL_SSL_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libssl.a" \
+        "-DOPENSSL_CRYPTO_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libcrypto.a"
     quietly "$log" "$root/tools/packaging/tarball.sh" "$build" arm64 "$out"
     step_done "static program"
 }

@@ -18,9 +18,11 @@ usage: broker.sh COMMAND DIR [ARGS...]
   ctl DIR ARGS...    rabbitmqctl against this node
   url DIR            print amqp://guest:guest@127.0.0.1:PORT/
   tls-url DIR        the same with TLS, and with whom to trust (after TASKWIRE_BROKER_TLS)
+  api-url DIR        print the URL of the management API (after TASKWIRE_BROKER_API)
   free-port          print a loopback port nobody listens on
 
 environment:
+  TASKWIRE_BROKER_API      if not empty, start enables the management plugin
   TASKWIRE_BROKER_CONF     lines appended to rabbitmq.conf by start; restart and resume rewrite
                            the file when it is set
   TASKWIRE_BROKER_PLUGINS  plugins to enable, separated by commas; restart and resume enable others
@@ -38,6 +40,7 @@ END
 bin=${TASKWIRE_RABBITMQ_BIN:-/usr/lib/rabbitmq/bin}
 timeout_s=${TASKWIRE_BROKER_TIMEOUT:-240}
 dir='' root='' node='' amqp_port='' tls_port='' tls_dir='' dist_port='' epmd_port='' peer=''
+api_port=''
 
 fail() {
     echo "broker.sh: $*" >&2
@@ -171,6 +174,7 @@ write_conf() {
             echo "cluster_formation.classic_config.nodes.2 = $node"
         fi
         [[ ! $tls_dir ]] || tls_conf
+        [[ ! $api_port ]] || printf 'management.tcp.%s\n' "ip = 127.0.0.1" "port = $api_port"
         printf '%s\n' "${TASKWIRE_BROKER_CONF:-}"
     } >"$dir/rabbitmq.conf"
 }
@@ -178,6 +182,7 @@ write_conf() {
 write_plugins() {
     local plugins=${TASKWIRE_BROKER_PLUGINS:-}
     [[ ! $tls_dir ]] || plugins+=${plugins:+,}rabbitmq_auth_mechanism_ssl
+    [[ ! $api_port ]] || plugins+=${plugins:+,}rabbitmq_management
     echo "[$plugins]." >"$dir/enabled_plugins"
 }
 
@@ -194,6 +199,7 @@ write_files() { # write_files [PEER]
         epmd_port=$(free_port)
     fi
     amqp_port=$(free_port) dist_port=$(free_port) tls_port='' tls_dir=''
+    api_port=${TASKWIRE_BROKER_API:+$(free_port)}
     if [[ ${TASKWIRE_BROKER_TLS:-} ]]; then
         tls_port=$(free_port) tls_dir=$(cd "$TASKWIRE_BROKER_TLS" && pwd)
     fi
@@ -201,7 +207,7 @@ write_files() { # write_files [PEER]
     node=taskwire-$amqp_port@localhost
     printf '%s=%s\n' node "$node" amqp_port "$amqp_port" dist_port "$dist_port" \
         epmd_port "$epmd_port" peer "$peer" tls_port "$tls_port" >"$dir/broker.env"
-    printf '%s=%q\n' tls_dir "$tls_dir" root "$root" >>"$dir/broker.env"
+    printf '%s=%q\n' tls_dir "$tls_dir" root "$root" api_port "$api_port" >>"$dir/broker.env"
     (umask 077 && echo "$cookie" >"$dir/.erlang.cookie")
     chmod 400 "$dir/.erlang.cookie"
     echo '{host, {127,0,0,1}, ["localhost"]}. {lookup, [file, native]}.' >"$dir/inetrc"
@@ -337,7 +343,7 @@ main() {
     local command=${1:-}
     case $command in
     free-port) free_port && return ;;
-    start | stop | restart | sync | kill | resume | ctl | url | tls-url) ;;
+    start | stop | restart | sync | kill | resume | ctl | url | tls-url | api-url) ;;
     -h | --help) usage && return ;;
     *) usage >&2 && exit 64 ;;
     esac
@@ -357,6 +363,11 @@ main() {
     resume) resume ;;
     ctl) load && find_runner && node_env && exec "${runner[@]}" "$bin/rabbitmqctl" "$@" ;;
     url) load && echo "amqp://guest:guest@127.0.0.1:$amqp_port/" ;;
+    api-url)
+        load
+        [[ $api_port ]] || fail "the broker in $dir was started without TASKWIRE_BROKER_API"
+        echo "http://127.0.0.1:$api_port"
+        ;;
     tls-url)
         load
         [[ $tls_port ]] || fail "the broker in $dir was started without TASKWIRE_BROKER_TLS"

@@ -17,7 +17,7 @@ constexpr std::string_view flags = "0hlqvwy";
 /// Where the URL begins if `argument` takes one: at its end if the URL is the next argument.
 std::optional<std::size_t> url_position(std::string_view argument) {
     const std::string_view name = argument.substr(0, argument.find('='));
-    if (name == "--url" || name == "--to-url")
+    if (name == "--url" || name == "--to-url" || name == "--api-url")
         return std::min(name.size() + 1, argument.size());
     const std::size_t letter = argument.find_first_not_of(flags, 1);
     if (letter == std::string_view::npos || argument.front() != '-' || argument[letter] != 'u')

@@ -37,7 +37,9 @@ option_values read_config(const command_table& table, const std::string& path,
     option_values result;
     for (const config_entry& entry : read_config_file(path, table.section, warnings)) {
         const option* known = table.find("--" + entry.name);
-        if (known == nullptr ? table.shares_section() : known->long_name() == table.homonym)
+        // The operating commands read the worker's section, and workers never use the API.
+        const bool is_for_others = table.shares_section() || entry.name == "api-url";
+        if (known == nullptr ? is_for_others : known->long_name() == table.homonym)
             continue;
         if (known == nullptr || known->is_built_in()) {
             const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";

@@ -21,7 +21,8 @@ cp -r "$asio/asio" "$asio/asio.hpp" "$stage/dev/usr/include/taskwire/bundled"
 find "$stage/dev" -name '*.a' -exec strip --strip-debug {} +
 
 if [[ -d $stage/tools ]]; then
-    document tools taskwire libasio-dev libcli11-dev libfmt-dev nlohmann-json3-dev libstdc++6
+    document tools taskwire libasio-dev libcli11-dev libfmt-dev libhttp-parser-dev \
+        nlohmann-json3-dev libstdc++6
     gzip -9nr "$stage/tools/usr/share/man"
     mv "$stage"/tools/usr/share/zsh/{site-functions,vendor-completions}
 fi

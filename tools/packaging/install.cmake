@@ -23,7 +23,7 @@ set_target_properties(taskwire-static PROPERTIES
 target_link_options(taskwire-static PRIVATE -static-pie -s -pthread -Wl,--gc-sections,--wrap=dlopen)
 target_link_libraries(taskwire-static PRIVATE -Wl,--start-group ${archives}
     $<TARGET_FILE:taskwire_client> $<TARGET_FILE:taskwire_proto> -Wl,--end-group
-    ${openssl_folder}/libssl.a ${openssl_folder}/libcrypto.a)
+    ${openssl_folder}/libssl.a ${openssl_folder}/libcrypto.a ${TASKWIRE_HTTP_PARSER_LIBRARY})
 taskwire_add_links(taskwire-static)
 add_dependencies(taskwire-static taskwire-cli)
 add_custom_target(static DEPENDS taskwire-static)

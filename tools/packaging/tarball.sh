@@ -11,5 +11,5 @@ cmake --build "$build" --target static
 cmake --install "$build" --component tools --prefix "$stage/$name"
 cp "$build"/tools/static/taskwire "$stage/$name/bin"
 "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" libasio-dev libcli11-dev libfmt-dev \
-    nlohmann-json3-dev libssl-dev libc6 libstdc++6
+    libhttp-parser-dev nlohmann-json3-dev libssl-dev libc6 libstdc++6
 tar -C "$stage" --sort=name --owner=0 --group=0 --mode=u=rwX,go=rX -czf "$3/$name.tar.gz" "$name"

@@ -1,0 +1,258 @@
+#include <management/api.hpp>
+
+#include <broker/policy.hpp>
+#include <management/http_request.hpp>
+
+#include <taskwire/error.hpp>
+#include <taskwire/printable.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::management {
+
+namespace {
+
+using nlohmann::json;
+
+constexpr std::size_t page_size = 500; // the most that RabbitMQ allows
+constexpr std::size_t page_count_max = 200;
+constexpr const char* check_url =
+    "check --api-url; the plugin rabbitmq_management usually listens on http://HOST:15672, and on "
+    "hosted brokers on https://HOST";
+
+api_error error_at(const api_address& address, const std::string& problem, std::string remedy,
+                   exit_code code) {
+    return api_error({printable(fmt::format("management API at {}: {}", address.url(), problem)),
+                      std::move(remedy), code});
+}
+
+api_error connection_error(const api_address& address, const detail::diagnosis& failure) {
+    std::string remedy = check_url;
+    if (failure.code == errc::certificate_untrusted || failure.code == errc::tls_options_refused)
+        remedy = "name the CA certificate to trust with ?cacertfile=FILE in --api-url";
+    else if (failure.code == errc::certificate_wrong_name)
+        remedy = "use one of the certificate's names in --api-url";
+    return error_at(address, failure ? failure.text + ": " + failure.code.message() : failure.text,
+                    remedy, exit_code::unavailable);
+}
+
+api_error status_error(const api_address& address, const http_response& response) {
+    const std::string& user = address.connection.protocol.credentials.user;
+    const std::string& vhost = address.connection.protocol.virtual_host;
+    const std::string status = fmt::format("HTTP status {}", response.status);
+    if (response.body.find("Not management user") != std::string::npos)
+        return error_at(address, fmt::format("user '{}' lacks the tag 'management'", user),
+                        "rabbitmqctl set_user_tags " + shell_operands({user, "management"}),
+                        exit_code::no_permission);
+    if (response.status == HTTP_STATUS_UNAUTHORIZED || response.status == HTTP_STATUS_FORBIDDEN)
+        return error_at(address, fmt::format("user '{}' was refused ({})", user, status),
+                        fmt::format("check the password, and that the user has the tag "
+                                    "'management' and access to vhost '{}'",
+                                    vhost),
+                        exit_code::no_permission);
+    if (response.status == HTTP_STATUS_NOT_FOUND)
+        return error_at(address, fmt::format("no such API, or no vhost '{}' ({})", vhost, status),
+                        check_url, exit_code::configuration);
+    if (response.status / 100 == 3)
+        return error_at(address, fmt::format("redirects are not followed ({})", status),
+                        "give the final URL in --api-url; it may need https://",
+                        exit_code::configuration);
+    return error_at(address, status, check_url, exit_code::unavailable);
+}
+
+/// Copying and printing a JSON value are recursive.
+bool is_deeper_than(const json& value, int depth) {
+    return value.is_structured() &&
+           (depth == 0 || std::any_of(value.begin(), value.end(), [depth](const json& each) {
+                return is_deeper_than(each, depth - 1);
+            }));
+}
+
+/// Passes the JSON of a successful response to `read`, which may take its shape for granted.
+template <class Read>
+auto decode(const api_address& address, const http_response& response, Read read) {
+    if (response.status != HTTP_STATUS_OK)
+        throw status_error(address, response);
+    const auto foreign = [&address] {
+        return error_at(address, "the response is not that of RabbitMQ's API", check_url,
+                        exit_code::configuration);
+    };
+    try {
+        const json document = json::parse(response.body);
+        if (is_deeper_than(document, 200))
+            throw foreign();
+        return read(document);
+    } catch (const json::exception&) {
+        throw foreign();
+    }
+}
+
+std::optional<std::uint64_t> count_in(const json& object, const char* key) {
+    const json value = object.value(key, json());
+    return value.is_number_unsigned() ? std::optional(value.get<std::uint64_t>()) : std::nullopt;
+}
+
+/// RabbitMQ writes some empty objects as [].
+json object_in(const json& object, const char* key) {
+    const json value = object.value(key, json());
+    return value.empty() ? json::object_t() : value.get<json::object_t>();
+}
+
+std::vector<queue_info> read_queues(const json& list) {
+    std::vector<queue_info> result;
+    for (const json& each : list.get_ref<const json::array_t&>()) {
+        queue_info& queue = result.emplace_back();
+        each.at("name").get_to(queue.name);
+        queue.arguments = object_in(each, "arguments");
+        queue.type = each.value("type", "classic");
+        queue.is_exclusive = each.value("exclusive", json()) == true;
+        queue.ready = count_in(each, "messages_ready");
+        queue.unacknowledged = count_in(each, "messages_unacknowledged");
+        queue.consumers = count_in(each, "consumers");
+    }
+    return result;
+}
+
+/// The items of a page, and the number of items on all pages.
+std::pair<std::vector<queue_info>, std::size_t> read_page(const json& page) {
+    return {read_queues(page.at("items")), page.at("filtered_count").get<std::size_t>()};
+}
+
+std::vector<policy> read_policies(const json& list) {
+    std::vector<policy> result;
+    for (const json& each : list.get_ref<const json::array_t&>()) {
+        policy& next = result.emplace_back();
+        each.at("name").get_to(next.name);
+        each.at("pattern").get_to(next.pattern);
+        each.at("priority").get_to(next.priority);
+        next.apply_to = each.value("apply-to", "all");
+        next.definition = object_in(each, "definition");
+    }
+    return result;
+}
+
+broker_version read_version(const json& overview) {
+    table properties;
+    properties.append("version", overview.at("rabbitmq_version").get<std::string>());
+    return version_of(properties);
+}
+
+std::optional<std::uint64_t> read_queue_limit(const json& list) {
+    return list.empty() ? std::nullopt : count_in(object_in(list.at(0), "value"), "max-queues");
+}
+
+bool keeps_messages(const queue_settings& settings) {
+    const bool is_bounded =
+        settings.values.contains("max-length") || settings.values.contains("max-length-bytes");
+    return !settings.values.contains("message-ttl") &&
+           (!is_bounded || settings.rejects_when_full());
+}
+
+} // namespace
+
+api::api(strand executor, api_address address)
+    : strand_(std::move(executor)),
+      address_(std::move(address)),
+      vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
+
+asio::awaitable<std::vector<queue_info>> api::queues(std::string prefix) {
+    return list("queues/" + vhost_ +
+                    "?enable_queue_totals=true&columns=name,type,arguments,exclusive,"
+                    "messages_ready,messages_unacknowledged,consumers",
+                std::move(prefix));
+}
+
+asio::awaitable<std::vector<std::string>> api::exchanges(std::string prefix) {
+    const std::string path = "exchanges/" + vhost_ + "?disable_stats=true&columns=name";
+    const std::vector<queue_info> items = co_await list(path, prefix);
+    std::vector<std::string> names(items.size());
+    std::ranges::transform(items, names.begin(), &queue_info::name);
+    co_return names;
+}
+
+asio::awaitable<policy_set> api::policies() {
+    policy_set result;
+    http_response response = co_await get("overview?disable_stats=true&columns=rabbitmq_version");
+    result.version = decode(address_, response, read_version);
+    response = co_await get("policies/" + vhost_);
+    result.policies = decode(address_, response, read_policies);
+    response = co_await get("operator-policies/" + vhost_);
+    for (policy& each : decode(address_, response, read_policies)) {
+        each.is_operator = true;
+        result.policies.push_back(std::move(each));
+    }
+    co_return result;
+}
+
+asio::awaitable<std::optional<std::uint64_t>> api::queue_limit() {
+    const http_response response = co_await get("vhost-limits/" + vhost_);
+    co_return decode(address_, response, read_queue_limit);
+}
+
+asio::awaitable<bool> api::drops_nothing(std::string queue) {
+    const std::vector<queue_info> listed = co_await queues(queue);
+    const auto found = std::ranges::find(listed, queue, &queue_info::name);
+    if (found == listed.end() || (found->type != "classic" && found->type != "quorum"))
+        co_return false;
+    const policy_set all = co_await policies();
+    co_return std::ranges::all_of(possible_settings(*found, all), keeps_messages);
+}
+
+void api::cancel() {
+    for (const auto& each : requests_)
+        if (const auto request = each.lock())
+            request->cancel();
+}
+
+api_error api::other_broker(const std::string& queue) const {
+    return error_at(address_, fmt::format("it does not list queue '{}', which exists", queue),
+                    "check that --api-url and --url name the same broker",
+                    exit_code::configuration);
+}
+
+asio::awaitable<http_response> api::get(std::string path) {
+    const auto request = std::make_shared<http_request>(strand_, address_.connection,
+                                                        address_.path + "/api/" + path);
+    std::erase_if(requests_, [](const auto& each) { return each.expired(); });
+    requests_.push_back(request);
+    http_response response = co_await request->run();
+    if (response.status == 0)
+        throw connection_error(address_, response.failure);
+    co_return response;
+}
+
+/// If the list changes between two pages, an item can slip from one to the other unseen. Then one
+/// request fetches the whole list.
+asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string prefix) {
+    const std::string paged_path =
+        fmt::format("{}&sort=name&use_regex=true&name={}&page_size={}&page=", path,
+                    percent_encoded("^" + quoted_for_pattern(prefix)), page_size);
+    http_response response = co_await get(paged_path + "1");
+    std::vector<queue_info> result;
+    std::size_t total = 0;
+    std::tie(result, total) = decode(address_, response, read_page);
+    for (std::size_t number = 2; result.size() < total && number <= page_count_max; ++number) {
+        response = co_await get(paged_path + std::to_string(number));
+        if (response.status == HTTP_STATUS_BAD_REQUEST) // the page no longer exists
+            break;
+        const auto page = decode(address_, response, read_page);
+        if (page.second != total)
+            break;
+        result.insert(result.end(), page.first.begin(), page.first.end());
+    }
+    std::ranges::sort(result, {}, &queue_info::name);
+    if (result.size() != total ||
+        std::ranges::adjacent_find(result, {}, &queue_info::name) != result.end()) {
+        response = co_await get(path);
+        result = decode(address_, response, read_queues);
+        std::ranges::sort(result, {}, &queue_info::name);
+    }
+    // The broker's filter ignores case, and applies only to pages.
+    std::erase_if(result, [&](const queue_info& each) { return !each.name.starts_with(prefix); });
+    co_return result;
+}
+
+} // namespace taskwire::tools::management

@@ -1,0 +1,54 @@
+#pragma once
+
+#include <management/api_error.hpp>
+#include <management/api_url.hpp>
+#include <management/policies.hpp>
+
+#include <taskwire/asio.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::management {
+
+class http_request;
+struct http_response;
+
+/// Reads facts about the broker's vhost from RabbitMQ's management API. Each request has its own
+/// connection and deadline, so requests may overlap and nothing has to be closed.
+/// *Errors*: the coroutines throw api_error. *Lifetimes*: it must outlive its coroutines.
+/// *Thread safety*: everything on the strand.
+class api {
+  public:
+    api(strand executor, api_address address);
+
+    /// The queues whose names start with `prefix`, sorted by name. A new queue is listed at once.
+    asio::awaitable<std::vector<queue_info>> queues(std::string prefix = {});
+    /// The names of the exchanges that start with `prefix`, sorted.
+    asio::awaitable<std::vector<std::string>> exchanges(std::string prefix = {});
+    asio::awaitable<policy_set> policies();
+    /// The vhost's limit `max-queues`, if it has one.
+    asio::awaitable<std::optional<std::uint64_t>> queue_limit();
+    /// True if the queue exists, and is known to keep every message that it confirms: it has no
+    /// TTL, and rejects publishes at any length limit.
+    asio::awaitable<bool> drops_nothing(std::string queue);
+
+    /// Makes the requests that are under way fail at once.
+    void cancel();
+    /// The error for a queue that exists according to AMQP, and that queues() does not list.
+    api_error other_broker(const std::string& queue) const;
+
+  private:
+    asio::awaitable<http_response> get(std::string path);
+    asio::awaitable<std::vector<queue_info>> list(std::string path, std::string prefix);
+
+    strand strand_;
+    api_address address_;
+    std::string vhost_; // encoded for a path
+    std::vector<std::weak_ptr<http_request>> requests_;
+};
+
+} // namespace taskwire::tools::management
