@@ -102,7 +102,7 @@ taskwire_add_room(broker
     SOURCES advice.cpp broker_version.cpp connection_pool.cpp connection_watch.cpp
         control_channel.cpp credential_store.cpp errors.cpp file_name.cpp
         high_priority_rungs.cpp pause_marker.cpp policy.cpp queue_traits.cpp queues.cpp
-        retry_delays.cpp side_channel.cpp work_queue_name.cpp
+        retry_delays.cpp related_queues.cpp side_by_side.cpp side_channel.cpp work_queue_name.cpp
     USES taskwire_tools_cli taskwire_tools_task_format)
 taskwire_add_room(management
     SOURCES api.cpp api_url.cpp http_request.cpp policies.cpp
@@ -143,7 +143,7 @@ taskwire_add_room(worker
         runners/verdict.cpp
         services/empty_check.cpp services/expected_retries.cpp services/pause_watch.cpp
         services/queue_counter.cpp services/queue_sampler.cpp services/queue_supervisor.cpp
-        services/retry_monitor.cpp services/roll_call_responder.cpp services/waiting_tasks.cpp
+        services/retry_monitor.cpp services/roll_call_responder.cpp
         services/permit_client.cpp services/shared_limit.cpp
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)

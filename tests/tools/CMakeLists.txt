@@ -50,7 +50,7 @@ taskwire_add_room_test(worker
     header_scaling_test.cpp
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
-    verdict_test.cpp waiting_tasks_test.cpp worker_options_test.cpp)
+    verdict_test.cpp worker_options_test.cpp)
 taskwire_add_room_test(topology topology_command_test.cpp)
 taskwire_add_room_test(schedule
     crontab_test.cpp planner_test.cpp ../simulation/schedulers_test.cpp)

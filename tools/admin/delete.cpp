@@ -28,7 +28,8 @@ constexpr std::chrono::milliseconds search_silence_max{1'000};
 
 struct delete_options {
     shared_options shared;
-    status::reader_options reader = {.retries = {}, .counts_leftovers = true};
+    status::reader_options reader = {
+        .retries = {}, .counts_leftovers = true, .tries_round_delays = true};
     bool takes_schedules = false;
     bool is_confirmed = false;
 };
@@ -127,11 +128,14 @@ asio::awaitable<bool> has_schedule_queue(control_channel& by, const status::queu
 }
 
 /// A limit also shows workers that have no roll call, or that serve other queues.
-asio::awaitable<void> find_limit(control_channel& by, limit_queues limit, state_queues& out) {
+asio::awaitable<void> find_limit(control_channel& by, limit_queues limit,
+                                 const std::set<std::string>& candidates, state_queues& out) {
     const side_channel on(by);
     const std::vector<planned_queue> planned = limit.all();
     std::vector<std::string> found;
     for (const planned_queue& each : planned) {
+        if (!candidates.contains(each.name()))
+            continue;
         try {
             const queue_counts counts = co_await read_queue_counts(on, each.name());
             const std::string difference = co_await declare(by, each);
@@ -150,20 +154,29 @@ asio::awaitable<void> find_limit(control_channel& by, limit_queues limit, state_
     out.of_limits.insert(out.of_limits.end(), found.begin(), found.end());
 }
 
-asio::awaitable<state_queues> find_state_queues(control_channel& by,
+std::vector<limit_queues> limits_named(const std::string& queue) {
+    try {
+        return {plan_limit_queues(queue, false), plan_limit_queues(queue, true)};
+    } catch (const queue_name_error&) { // too long to be the name of a limit
+        return {};
+    }
+}
+
+asio::awaitable<state_queues> find_state_queues(status::status_reader& reader,
                                                 const status::queue_status& of) {
     state_queues result;
     if (of.problem && of.state != status::queue_state::missing)
         co_return result;
-    result.has_schedule = co_await has_schedule_queue(by, of);
-    std::vector<limit_queues> limits;
-    try {
-        limits = {plan_limit_queues(of.queue, false), plan_limit_queues(of.queue, true)};
-    } catch (const queue_name_error&) { // too long to be the name of a limit
-        co_return result;
-    }
+    const std::vector<limit_queues> limits = limits_named(of.queue);
+    std::set<std::string> candidates{schedule_queue_of(of.queue)};
+    for (const limit_queues& limit : limits)
+        for (const planned_queue& each : limit.all())
+            candidates.insert(each.name());
+    candidates = co_await reader.drop_missing(candidates);
+    if (candidates.contains(schedule_queue_of(of.queue)))
+        result.has_schedule = co_await has_schedule_queue(reader.connection(), of);
     for (const limit_queues& each : limits)
-        co_await find_limit(by, each, result);
+        co_await find_limit(reader.connection(), each, candidates, result);
     co_return result;
 }
 
@@ -219,8 +232,6 @@ asio::awaitable<std::optional<advice>> check_for_owner(control_channel& by, std:
 asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connect_options& to,
                                                          std::string queue, std::uint64_t ready) {
     std::set<std::string> result;
-    if (ready == 0 || ready > searched_count_max)
-        co_return result;
     const queue_kind kind = co_await read_queue_kind(on, queue, to);
     if (kind == queue_kind::stream)
         co_return result;
@@ -241,14 +252,17 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connec
 }
 
 /// A declaration needs the same permission as a deletion, and fails before anything is lost.
-asio::awaitable<void> require_deletable(control_channel& by, std::string queue) {
-    const planned_queue existing(queue, table{});
+asio::awaitable<bool> require_deletable(side_channel on, std::string queue) {
+    const spec::queue::declare existing{.queue = queue, .durable = true};
     try {
-        co_await declare(by, existing);
+        co_await on.request(existing);
     } catch (const error& fault) {
-        if (fault.code() != reply_code::internal_error || !refusal_may_overflow(queue, by.broker()))
+        if (fault.code() != reply_code::precondition_failed &&
+            (fault.code() != reply_code::internal_error ||
+             !refusal_may_overflow(queue, on.broker())))
             throw;
     }
+    co_return true;
 }
 
 asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
@@ -260,13 +274,15 @@ asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
 /// missing queue.
 asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
                                         const status::queue_status& of) {
-    co_await by.disconnect(); // connections may be limited
-    const client on = co_await run.pool().open_main();
-    const std::set<std::string> leases =
-        co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
-    co_await run.pool().disconnect(purpose::main);
-    for (const std::string& each : leases)
-        co_await delete_one(by, each);
+    if (of.ready > 0U && of.ready <= searched_count_max) {
+        co_await by.disconnect(); // connections may be limited
+        const client on = co_await run.pool().open_main();
+        const std::set<std::string> leases =
+            co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
+        co_await run.pool().disconnect(purpose::main);
+        for (const std::string& each : leases)
+            co_await delete_one(by, each);
+    }
     for (const auto& each : of.retry_queues)
         co_await delete_one(by, each.first);
     if (!of.problem)
@@ -331,9 +347,13 @@ asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
 
 asio::awaitable<int> delete_parts(session& run, control_channel& by, const status::queue_status& of,
                                   const state_queues& state) {
-    const std::vector<text_row> parts = parts_of(of);
-    for (const text_row& each : parts)
-        co_await require_deletable(by, each.front());
+    std::vector<std::string> parts;
+    for (const text_row& each : parts_of(of))
+        parts.push_back(each.front());
+    const bool are_deletable = co_await request_side_by_side(by, parts, require_deletable);
+    if (!are_deletable)
+        for (const std::string& each : parts)
+            co_await require_deletable(by, each);
     run.start_change("the queues may still be deleted; run the command again to delete the rest");
     co_await delete_work_queue(run, by, of);
     if (state.has_schedule)
@@ -364,7 +384,7 @@ asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
     if (obstacle)
         co_return run.fail(*obstacle);
     std::vector<status::queue_status> found = co_await reader.read(names);
-    state_queues state = co_await find_state_queues(by, found.front());
+    state_queues state = co_await find_state_queues(reader, found.front());
     const std::uint64_t shown = task_count_of(found.front());
     if (!options.is_confirmed && !obstacle_to_deleting(found.front(), state, options)) {
         const std::string question =
@@ -374,7 +394,7 @@ asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
             co_return to_int(exit_code::failed_tasks);
         reader.refresh(); // a worker or a producer may have started meanwhile
         found = co_await reader.read(names);
-        state = co_await find_state_queues(by, found.front());
+        state = co_await find_state_queues(reader, found.front());
     }
     const status::queue_status& of = found.front();
     obstacle = obstacle_to_deleting(of, state, options);
@@ -401,7 +421,7 @@ int run_delete(const invocation& call) {
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
         run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
-    status::status_reader reader(run.pool(), status::with_usual_retries(options.reader));
+    status::status_reader reader(run.pool(), options.reader);
     return run.run(delete_queue(run, reader, *queues, options));
 }
 

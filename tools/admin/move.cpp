@@ -22,7 +22,7 @@ namespace {
 struct move_options {
     shared_options shared;
     shared_options target; // only its URL
-    status::reader_options reader;
+    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
     std::optional<std::uint64_t> count;
     target_checks checks;
 
@@ -237,7 +237,7 @@ class mover {
     }
 
     asio::awaitable<void> report_remaining_tasks() {
-        status::status_reader reader(session_.pool(), status::with_usual_retries(options_.reader));
+        status::status_reader reader(session_.pool(), options_.reader);
         const std::vector<std::string> names(1, from_);
         std::vector<status::queue_status> found(1);
         try {
@@ -249,6 +249,7 @@ class mover {
         reporter& log = session_.log();
         if (const std::string held = status::describe_held_tasks(left); !held.empty())
             log.warning(held);
+        session_.report_unchecked(found);
         if (!left.waiting)
             log.warning(fmt::format(
                 "cannot check whether delayed tasks or retries of '{}' stay behind", from_));

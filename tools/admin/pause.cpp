@@ -14,7 +14,8 @@ namespace {
 
 struct pause_options {
     shared_options shared;
-    status::reader_options reader;
+    status::reader_options reader = {
+        .retries = {}, .after_roll_call = [](status::queue_status&) { return false; }};
 };
 
 command_help pause_help() {

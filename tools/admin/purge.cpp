@@ -106,6 +106,8 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
     const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
     run.log().plain(
         fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
+    if (options.takes_waiting && options.is_confirmed)
+        run.report_unchecked(found);
     if (const std::string held = status::describe_held_tasks(of);
         options.takes_ready && !held.empty())
         run.log().warning(held);
@@ -133,8 +135,7 @@ int run_purge(const invocation& call) {
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("purge needs --yes when stdin is not a terminal");
     session run(call, options.shared);
-    if (options.takes_waiting)
-        options.reader = status::with_usual_retries(options.reader);
+    options.reader.tries_round_delays = options.takes_waiting;
     status::status_reader reader(run.pool(), options.reader);
     return run.run(purge(run, reader, options, *queues));
 }

@@ -5,6 +5,7 @@
 #include <cli/takes.hpp>
 #include <io/confirmation.hpp>
 #include <io/descriptor.hpp>
+#include <status/status_text.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
@@ -125,6 +126,11 @@ int session::report_problems(const std::vector<status::queue_status>& queues) {
         if (each.problem)
             exit_status = std::max(exit_status, fail(*each.problem));
     return exit_status;
+}
+
+void session::report_unchecked(const std::vector<status::queue_status>& queues) {
+    if (const std::string text = status::describe_unchecked(queues); !text.empty())
+        log().info(text);
 }
 
 advice missing_queue(const std::string& queue) {

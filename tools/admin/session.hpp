@@ -58,6 +58,8 @@ class session {
     int fail(const advice& what);
     /// Reports the queues that are not available; returns the exit status.
     int report_problems(const std::vector<status::queue_status>& queues);
+    /// Reports what their counts leave out, if anything.
+    void report_unchecked(const std::vector<status::queue_status>& queues);
 
   private:
     connect_options broker_;

@@ -13,13 +13,14 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 namespace taskwire::tools::admin {
 
 namespace {
 
 constexpr std::chrono::milliseconds sample_pause{250};
+/// A worker that was started together with this command needs a moment.
+constexpr std::chrono::seconds stall_time_min{3};
 
 struct wait_options {
     shared_options shared;
@@ -137,9 +138,6 @@ class waiter {
             queues_ = std::move(found);
             completion_.add(queues_);
             await_hidden_tasks();
-            for (const status::queue_status& each : queues_)
-                if (!each.workers.empty())
-                    attended_.insert(each.queue);
             show();
         } catch (const error& fault) {
             if (is_stopped_)
@@ -166,26 +164,33 @@ class waiter {
         }
     }
 
+    void report_stall(const status::queue_status& queue) {
+        const std::string why = status::why_stalled(queue);
+        const auto now = redrawn_line::clock::now();
+        if (why.empty())
+            stalled_since_.erase(queue.queue);
+        else if (now >= stalled_since_.try_emplace(queue.queue, now).first->second + stall_time_min)
+            session_.log().warning_once(why);
+    }
+
     void show() {
         reporter& log = session_.log();
-        for (const status::queue_status& each : queues_)
+        for (const status::queue_status& each : queues_) {
+            report_stall(each);
             if (const std::string why = status::why_uncertain(each);
                 !why.empty() && !each.is_mistaken())
                 log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
                                              each.queue, why));
+        }
         std::string line = describe_progress(queues_);
         cut_to_width(line, examine_terminal(STDERR_FILENO, options_.shared.color).width - 1);
         log.line().update(line, redrawn_line::clock::now());
     }
 
     int report_end() {
+        session_.report_unchecked(queues_);
         exit_code result = exit_code::ok;
         for (const status::queue_status& each : queues_) {
-            if (!attended_.contains(each.queue))
-                session_.log().info(fmt::format(
-                    "no worker of '{}' has answered; leases, and queues from an unusual --retry or "
-                    "--failed-queue that you did not give, were not checked",
-                    each.queue));
             for (const auto& [name, count] : each.failed_queues) {
                 if (count == 0)
                     continue;
@@ -205,8 +210,8 @@ class waiter {
     const wait_options& options_;
     std::vector<std::string> names_;
     status::status_reader reader_;
-    std::vector<status::queue_status> queues_; // the last sample
-    std::set<std::string> attended_;           // the queues of which a worker has answered
+    std::vector<status::queue_status> queues_;                             // the last sample
+    std::map<std::string, redrawn_line::clock::time_point> stalled_since_; // by queue
     status::completion completion_;
     std::map<std::string, status::hidden_tasks> hidden_; // by queue
     wake_up next_sample_;

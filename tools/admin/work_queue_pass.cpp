@@ -141,33 +141,11 @@ asio::awaitable<std::optional<advice>> read_source(client on, browse::queue_pass
 
 } // namespace
 
-bool is_timer_queue(std::string_view name) {
-    constexpr std::size_t uuid_size = 36;
-    const std::string_view stem = name.substr(0, name.rfind('.') + 1);
-    const std::string_view last = name.substr(stem.size());
-    if (stem.ends_with(".lease."))
-        return last.size() == uuid_size;
-    return (stem.ends_with(".retry.") || stem.ends_with(".retry.high.")) && !last.empty() &&
-           last.find_first_not_of("0123456789") == std::string_view::npos;
-}
-
 std::optional<advice> requeue_foreign_messages(const source_queue& source,
                                                browse::pass_plan& plan) {
     if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
         plan.keeping.copy = nullptr;
     return std::nullopt;
-}
-
-std::string owner_of(const std::string& name) {
-    if (is_timer_queue(name)) {
-        const std::string stem = name.substr(0, name.rfind('.'));
-        return stem.substr(0, stem.rfind(stem.ends_with(".lease") ? ".lease" : ".retry"));
-    }
-    for (const std::string& suffix :
-         {failed_queue_of(""), schedule_queue_of(""), roll_call_queue_of("")})
-        if (name.ends_with(suffix))
-            return name.substr(0, name.size() - suffix.size());
-    return {};
 }
 
 asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <admin/session.hpp>
+#include <broker/related_queues.hpp>
 #include <browse/queue_pass.hpp>
 
 #include <functional>
@@ -27,11 +28,5 @@ std::optional<advice> requeue_foreign_messages(const source_queue& source, brows
 /// a worker would hand them back. Reports any problem, and returns the exit status.
 asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt);
-
-/// `mails` for the name of one of its retry, lease, failed or other queues; otherwise "".
-std::string owner_of(const std::string& name);
-
-/// True for the name of a retry queue or a lease queue. A copy would start its wait there again.
-bool is_timer_queue(std::string_view name);
 
 } // namespace taskwire::tools::admin

@@ -252,13 +252,15 @@ asio::awaitable<void> require_leader(side_channel on, std::string queue) {
     }
 }
 
-asio::awaitable<queue_answer> survey(side_channel on, std::string queue) {
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue, bool needs_proof) {
+    if (queue.size() > short_string_size_max)
+        co_return no_such_queue{};
     std::optional<error> fault;
     bool is_zero = false;
     try {
         queue_counts counts = co_await read_queue_counts(on, queue);
-        counts.is_proven = true;
-        is_zero = may_lack_leader(counts);
+        counts.is_proven = needs_proof;
+        is_zero = needs_proof && may_lack_leader(counts);
         if (is_zero)
             counts.ready = co_await on.count_by_leader(queue);
         co_return counts;

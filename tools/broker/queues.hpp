@@ -88,9 +88,9 @@ using queue_answer = std::variant<queue_counts, no_such_queue, no_count>;
 
 /// Asks how many messages a queue has, and believes a zero only if the queue's leader gives it. Who
 /// deletes a queue or ends because it is empty has to ask here. A question may cost the connection
-/// on which it is asked, when the queue has no leader.
+/// on which it is asked, when the queue has no leader. Without `needs_proof` any zero is believed.
 /// *Errors*: throws taskwire::error if the user may not even ask; all others are answers.
-asio::awaitable<queue_answer> survey(side_channel on, std::string queue);
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue, bool needs_proof = true);
 
 /// Throws unless the queue exists, may be read, and has a leader that answers.
 asio::awaitable<void> require_leader(side_channel on, std::string queue);

@@ -1,6 +1,7 @@
 #include <failed/inspection.hpp>
 
 #include <broker/policy.hpp>
+#include <broker/related_queues.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <failed/copies.hpp>
 #include <failed/listing.hpp>
@@ -155,15 +156,10 @@ asio::awaitable<void> inspection::treat_candidates() {
 /// No method lists queues, so this asks for the retry queues that the options imply. The result is
 /// only a hint, so an error just ends the count.
 asio::awaitable<void> inspection::count_waiting() {
-    const auto times = with_delay_queue_times(options_.retries.times);
     try {
         const table server = co_await client_.server_properties();
-        std::vector<std::string> queues;
-        for (const std::chrono::milliseconds time : times) {
-            queues.push_back(retry_queue_name(options_.queue, time));
-            if (needs_high_priority_retry_queues(version_of(server)))
-                queues.push_back(retry_queue_name(options_.queue, time, retry_priority::high));
-        }
+        const auto queues =
+            retry_queues_of(options_.queue, options_.retries.times, version_of(server));
         for (const std::string& queue : queues) {
             const auto ready = co_await count_ready(client_, queue);
             result_.waiting += ready.value_or(0);

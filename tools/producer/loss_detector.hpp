@@ -4,7 +4,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 
@@ -12,53 +11,46 @@ namespace taskwire::tools::producer {
 
 /// Decides from samples of a queue when the tasks that --wait awaits can give no result any more.
 ///
-/// They are lost when the queue's work is done, by the rule of `taskwire wait`. But the broker has
-/// places that no client can see. If a task may be in one of them, the queue must also stay empty
-/// for as long as the task would need to come back.
+/// They are missing when the queue's work is done, by the rule of `taskwire wait`. They may still
+/// be in a place that the producer cannot see. So they are lost only if the queue was deleted, if
+/// the failed queue has grown by their number, or if the queue stays empty for the grace time.
 /// *Thread safety*: none.
 class loss_detector {
   public:
     using time_point = std::chrono::steady_clock::time_point;
 
-    struct sample {
-        status::queue_status queue; // without the running tasks of other producers
-        std::uint64_t awaited = 0;
-        bool may_be_classic = false; // such a queue counts a fetched task nowhere
-    };
     struct verdict {
         enum class kind {
             pending,  // the tasks may be ready, running or waiting
             checking, // the next sample should follow soon
             unknown,
+            missing,
             lost,
         };
         kind state = kind::pending;
         std::string reason = {}; // why it is unknown, or the likely cause of the loss
     };
 
-    explicit loss_detector(time_point started_at) : started_at_(started_at) {}
+    explicit loss_detector(std::chrono::milliseconds grace) : grace_(grace) {}
 
-    verdict add(sample seen, time_point now);
-    void on_reply();
+    /// The length of a failed queue before the first task. Otherwise its first sample counts.
+    void set_baseline(const std::string& queue, std::uint64_t length) { baseline_[queue] = length; }
+    /// `queue` is without the running tasks of other producers.
+    verdict add(status::queue_status queue, std::uint64_t awaited, time_point now);
+    void on_failed_result() { ++explained_count_; }
     /// Earlier samples prove nothing any more.
     void reset();
-    status::rigor next_rigor() const { return completion_.next_rigor(); }
+    status::rigor next_rigor() const;
 
   private:
-    struct hiding_place {
-        std::chrono::minutes time_max;
-        const char* description;
-    };
+    std::uint64_t count_new_failures(const status::queue_status& queue);
 
-    void track_holders(const status::queue_status& queue);
-    std::optional<hiding_place> find_hiding_place(const sample& seen, time_point now) const;
-
-    time_point started_at_;
+    std::chrono::milliseconds grace_;
     status::completion completion_;
-    std::optional<time_point> hidden_until_;
-    std::map<std::string, std::uint64_t> held_; // by worker; "" stands for other consumers
-    std::uint64_t reply_count_ = 0;             // since the last sample
-    bool has_lost_holder_ = false;
+    std::optional<time_point> grace_end_;
+    bool is_in_grace_ = false;
+    status::queue_lengths baseline_;
+    std::uint64_t explained_count_ = 0; // of failed tasks that are not awaited any more
     bool has_seen_other_consumer_ = false;
 };
 

@@ -110,7 +110,10 @@ option_group waiting_options(producer_options& out) {
          {"-k,--keep-order", takes::nothing(out.keeps_order), "Print the results in input order"},
          {"--wait-timeout", takes::time(out.wait_timeout, parse_positive_duration),
           "Stop waiting after TIME (default: no limit)",
-          "TIME counts from the first task. Tasks that have not finished stay in the queue."}}};
+          "TIME counts from the first task. Tasks that have not finished stay in the queue."},
+         {"--wait-grace", takes::time(out.wait_grace, parse_positive_duration),
+          "Give up on missing tasks after TIME",
+          "TIME counts from when the queue has no ready, running or waiting task left."}}};
 }
 
 command_table table_of(producer_options& out, raw_options& raw) {
@@ -225,7 +228,7 @@ void check_delivery(const raw_options& raw, producer_options& out) {
 }
 
 void check_waiting(const command_line& line, const producer_options& out) {
-    for (const char* each : {"--keep-order", "--wait-timeout"})
+    for (const char* each : {"--keep-order", "--wait-timeout", "--wait-grace"})
         if (!out.waits && line.typed.contains(each))
             throw usage_error(fmt::format("{} needs --wait", each));
     for (const char* each : {"--reply-to", "--correlation-id"})

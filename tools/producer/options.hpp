@@ -53,6 +53,8 @@ struct producer_options {
     bool waits = false; // for the results
     bool keeps_order = false;
     std::optional<std::chrono::milliseconds> wait_timeout;
+    /// Longer than the broker's default consumer timeout, after which a fetched task comes back.
+    std::chrono::milliseconds wait_grace = std::chrono::minutes{35};
 };
 
 inline task_start start_of(const producer_options& options) {

@@ -115,6 +115,8 @@ asio::awaitable<void> producer::work() {
         const std::optional<advice> obstacle = co_await results_->replies().open();
         if (obstacle)
             report_.fail(*obstacle);
+        else
+            co_await results_->prepare();
     }
     if (!report_.has_failed() && !input_.is_stopped()) {
         co_await publish_input();

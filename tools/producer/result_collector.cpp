@@ -4,6 +4,7 @@
 #include <io/escalate.hpp>
 #include <producer/results.hpp>
 #include <task_format/format.hpp>
+#include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
@@ -46,7 +47,7 @@ result_collector::result_collector(const strand& executor, const producer_option
       out_(executor, STDOUT_FILENO),
       timeout_(executor),
       silence_(executor, options, pool, log, ledger, replies_,
-               [this](const std::string& cause) { on_lost(cause); }),
+               std::bind_front(&result_collector::on_missing, this)),
       rate_(clock::now()) {
     out_.on_taken([this] {
         last_read_at_ = clock::now();
@@ -80,7 +81,7 @@ void result_collector::on_outcome(task_outcome outcome) {
 }
 
 /// The run goes on, with the remaining input and the results that have waited for these tasks.
-void result_collector::on_lost(const std::string& likely_cause) {
+void result_collector::on_missing(const std::string& likely_cause, bool is_lost) {
     std::vector<std::string> labels;
     ledger_.any_awaited([&](const tracked_task& task) {
         labels.push_back(label_of(task, options_.input));
@@ -88,6 +89,10 @@ void result_collector::on_lost(const std::string& likely_cause) {
     });
     if (ledger_.awaited_count() > labels.size())
         labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
+    if (!is_lost)
+        return log_.warning_once(fmt::format(
+            "missing from '{}': {}; {}; waiting another {} (--wait-grace)", options_.queue,
+            fmt::join(labels, ", "), likely_cause, spell_duration(options_.wait_grace)));
     log_.error(
         fmt::format("gone from '{}' without a result: {}", options_.queue, fmt::join(labels, ", ")),
         likely_cause);
@@ -100,8 +105,8 @@ void result_collector::on_reply(const delivery& reply) {
     const std::uint64_t number = number_of(reply);
     if (!ledger_.on_reply(number, reply.headers().bytes(), reply.body()))
         return;
-    silence_.on_reply();
     const reply_status status = parse_reply_headers(reply.headers());
+    silence_.on_reply(status.error.has_value());
     ++(status.error ? counts_.failed : counts_.done);
     if (status.error)
         log_.error(fmt::format("{} failed: {}", label_of(ledger_.task(number), options_.input),

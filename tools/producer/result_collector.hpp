@@ -36,6 +36,8 @@ class result_collector {
 
     reply_consumer& replies() { return replies_; }
 
+    /// Call it when the replies are open, before the first task.
+    asio::awaitable<void> prepare() { return silence_.read_baseline(); }
     /// Starts --wait-timeout.
     void start();
     /// Call it after the ledger has got the outcome of a task.
@@ -62,7 +64,7 @@ class result_collector {
     };
 
     void on_reply(const delivery& reply);
-    void on_lost(const std::string& likely_cause);
+    void on_missing(const std::string& likely_cause, bool is_lost);
     void print();
     void settle_printed();
     void give_up(const std::string& problem, const std::string& remedy = {});

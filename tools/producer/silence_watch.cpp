@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::chrono::seconds first_silence_max{5};
 constexpr std::chrono::seconds later_silence_max{10};
-constexpr std::chrono::seconds check_interval_max{60};
+constexpr std::chrono::seconds check_interval_max{10};
+constexpr std::chrono::seconds blocked_check_interval{60};
 constexpr std::chrono::seconds unexplained_silence_max{60};
 constexpr std::uint64_t heartbeat_bytes_max = 64; // in a second
 
@@ -28,16 +29,6 @@ std::chrono::milliseconds delay_of(const producer_options& options) {
         return options.delay.value_or(none);
     return std::max(none, std::chrono::ceil<std::chrono::milliseconds>(
                               *options.begin_at - std::chrono::system_clock::now()));
-}
-
-/// The producer has no --retry, by which the user could name the delays of a worker that has left.
-std::vector<std::chrono::milliseconds> whole_retry_times() {
-    std::vector<std::chrono::milliseconds> result;
-    for (int count = 1; count < 60; ++count) {
-        result.emplace_back(std::chrono::seconds{count});
-        result.emplace_back(std::chrono::minutes{count});
-    }
-    return result;
 }
 
 /// Whether a roll call reports this id unchanged.
@@ -51,19 +42,30 @@ bool is_recognizable(const std::string& id) {
 
 silence_watch::silence_watch(const strand& executor, const producer_options& options,
                              connection_pool& pool, reporter& log, const task_ledger& ledger,
-                             reply_consumer& replies, loss_handler on_lost)
+                             reply_consumer& replies, loss_handler on_missing)
     : options_(options),
       to_(pool.broker()),
       log_(log),
       ledger_(ledger),
       replies_(replies),
-      on_lost_(std::move(on_lost)),
+      on_missing_(std::move(on_missing)),
       reader_(pool, {.retries = {},
                      .counts_leftovers = true,
                      .follows_workers = true,
-                     .last_guesses = whole_retry_times(),
                      .after_roll_call = [this](auto& queue) { return drop_foreign_tasks(queue); }}),
       stopped_(executor) {}
+
+asio::awaitable<void> silence_watch::read_baseline() {
+    const std::string name = failed_queue_of(options_.queue);
+    if (options_.exchange || refusal_may_overflow(name, to_))
+        co_return;
+    try {
+        const auto length = co_await count_ready(replies_.connection(), name);
+        detector_.set_baseline(name, length.value_or(0));
+    } catch (const error& fault) {
+        log_.detail(fmt::format("cannot count the failed tasks: {}", fault.what()));
+    }
+}
 
 void silence_watch::on_confirmed() {
     ++event_count_;
@@ -74,9 +76,12 @@ void silence_watch::on_confirmed() {
     next_check_ = silent_since_ + first_silence_max;
 }
 
-void silence_watch::on_reply() {
+void silence_watch::on_reply(bool has_failed) {
     ++event_count_;
-    detector_.on_reply();
+    detector_.reset();
+    if (has_failed)
+        detector_.on_failed_result();
+    consumers_.reset();
     silent_since_ = clock::now();
     next_check_ = silent_since_ + later_silence_max;
 }
@@ -125,13 +130,15 @@ asio::awaitable<void> silence_watch::check() {
     if (found.state == verdict::kind::checking)
         co_return;
     if (found.state == verdict::kind::lost)
-        co_return on_lost_(found.reason);
+        co_return on_missing_(found.reason, true);
 
     const clock::duration silence = clock::now() - silent_since_;
     next_check_ = clock::now() + std::min<clock::duration>(silence / 4, check_interval_max);
     if (was_blocked) // the broker keeps that connection until a heartbeat fails
-        next_check_ = clock::now() + check_interval_max;
-    if (found.state == verdict::kind::unknown)
+        next_check_ = clock::now() + blocked_check_interval;
+    if (found.state == verdict::kind::missing)
+        on_missing_(found.reason, false);
+    else if (found.state == verdict::kind::unknown)
         log_.warning_once(fmt::format(
             "cannot know whether results can still come: {}; still waiting", found.reason));
     else
@@ -140,68 +147,44 @@ asio::awaitable<void> silence_watch::check() {
 
 asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     const auto counts = co_await read_counts(replies_.connection(), options_.queue);
-    if (counts && counts->ready > 0) { // which needs no roll call
-        detector_.reset();
-        verdict result;
-        if (counts->consumers == 0 &&
-            counts->ready + ledger_.outstanding() >= ledger_.awaited_count())
-            co_await report_untaken_tasks();
-        else if (counts->ready > ledger_.awaited_count() &&
-                 clock::now() >= silent_since_ + unexplained_silence_max)
-            result = {verdict::kind::unknown, "the queue has a backlog from other producers"};
-        co_return result;
+    const bool has_backlog = counts && counts->ready > 0;
+    // A backlog needs one roll call to explain it, and another when consumers come or go.
+    if (!has_backlog || counts->consumers != consumers_) {
+        const status::rigor how = detector_.next_rigor();
+        const std::vector<std::string> names{options_.queue};
+        const std::vector<status::queue_status> found = co_await reader_.read(names, how);
+        consumers_ = found.front().consumers;
+        explain_silence(found.front());
+        if (how == status::rigor::exhaustive) {
+            const bool is_drained = co_await replies_.is_drained();
+            if (!is_drained)
+                detector_.reset();
+        }
+        if (!has_backlog)
+            co_return detector_.add(found.front(), ledger_.awaited_count(), clock::now());
     }
-    loss_detector::sample seen;
-    const bool is_last = detector_.next_rigor() == status::rigor::exhaustive;
-    seen.queue = co_await read_status();
-    if (is_last && !seen.queue.problem)
-        seen.may_be_classic = co_await may_be_classic();
-    if (is_last) {
-        const bool is_drained = co_await replies_.is_drained();
-        if (!is_drained)
-            detector_.reset();
-    }
-    seen.awaited = ledger_.awaited_count();
-    co_return detector_.add(std::move(seen), clock::now());
+    detector_.reset();
+    verdict result;
+    if (counts->ready > ledger_.awaited_count() && counts->consumers > 0 &&
+        clock::now() >= silent_since_ + unexplained_silence_max)
+        result = {verdict::kind::unknown, "the queue has a backlog from other producers"};
+    co_return result;
 }
 
-/// A worker that polls or waits for a limit is a consumer only of the roll-call queue.
-asio::awaitable<void> silence_watch::report_untaken_tasks() {
-    if (std::exchange(has_reported_untaken_, true))
-        co_return;
-    std::optional<queue_counts> workers;
-    try {
-        const std::string name = roll_call_queue_of(options_.queue);
-        if (!refusal_may_overflow(name, to_))
-            workers = co_await read_counts(replies_.connection(), name);
-    } catch (const error& fault) {
-        log_.detail(fmt::format("cannot count the workers: {}", fault.what()));
-    }
-    if (workers && workers->consumers > 0)
-        log_.info(
-            fmt::format("the workers of '{}' are busy, paused or at a limit; see taskwire status",
-                        options_.queue));
-    else
-        log_.warning(fmt::format("no worker is taking tasks from '{}'; start one with taskwire "
-                                 "worker --reply, or resume the queue if it is paused",
-                                 options_.queue));
-}
-
-asio::awaitable<status::queue_status> silence_watch::read_status() {
-    const std::vector<std::string> names{options_.queue};
-    std::vector<status::queue_status> found = co_await reader_.read(names, detector_.next_rigor());
-    co_return std::move(found.front());
-}
-
-asio::awaitable<bool> silence_watch::may_be_classic() {
-    queue_kind kind = queue_kind::unknown;
-    try {
-        kind = co_await read_queue_kind(replies_.connection(), options_.queue, to_);
-    } catch (const error& fault) {
-        if (fault.code() != reply_code::access_refused)
-            throw;
-    }
-    co_return kind != queue_kind::other;
+void silence_watch::explain_silence(const status::queue_status& queue) {
+    if (const std::string why = status::why_stalled(queue); !why.empty())
+        log_.warning_once(why);
+    for (const worker_report& each : queue.workers)
+        if (each.replies == false)
+            log_.warning_once("--reply",
+                              fmt::format("worker {}:{} lacks --reply, so its tasks give no result",
+                                          each.host, each.pid));
+    const auto replies = [](const worker_report& each) { return each.replies == true; };
+    if (queue.waiting > 0U && std::ranges::none_of(queue.workers, replies))
+        log_.warning_once("--reply",
+                          fmt::format("waiting for the retries and delayed tasks of '{}'; if they "
+                                      "are not from this run, the workers may lack --reply",
+                                      queue.queue));
 }
 
 /// Leaves out the running tasks if their ids show that none is awaited. Returns true if the tasks
@@ -219,7 +202,8 @@ bool silence_watch::drop_foreign_tasks(status::queue_status& queue) const {
         return false;
     for (worker_report& each : queue.workers)
         each.running = 0;
-    return queue.other_consumers().value_or(0) == 0 && queue.silent_workers == 0U;
+    return queue.ready.value_or(0) == 0 && queue.other_consumers().value_or(0) == 0 &&
+           queue.silent_workers == 0U;
 }
 
 } // namespace taskwire::tools::producer

@@ -19,17 +19,18 @@ namespace taskwire::tools::producer {
 /// *Thread safety*: none; everything on the strand.
 class silence_watch {
   public:
-    /// None of the tasks that the ledger awaits can give a result.
-    using loss_handler = std::function<void(const std::string& likely_cause)>;
+    /// All tasks that the ledger awaits are missing. Unless `is_lost`, results may still come.
+    using loss_handler = std::function<void(const std::string& likely_cause, bool is_lost)>;
 
     silence_watch(const strand& executor, const producer_options& options, connection_pool& pool,
                   reporter& log, const task_ledger& ledger, reply_consumer& replies,
-                  loss_handler on_lost);
+                  loss_handler on_missing);
 
+    asio::awaitable<void> read_baseline();
     asio::awaitable<void> run();
     /// Call it after the ledger has got the confirm of a task.
     void on_confirmed();
-    void on_reply();
+    void on_reply(bool has_failed);
     void stop();
 
   private:
@@ -39,9 +40,7 @@ class silence_watch {
     bool is_due() const;
     asio::awaitable<void> check();
     asio::awaitable<verdict> sample();
-    asio::awaitable<void> report_untaken_tasks();
-    asio::awaitable<status::queue_status> read_status();
-    asio::awaitable<bool> may_be_classic();
+    void explain_silence(const status::queue_status& queue);
     bool drop_foreign_tasks(status::queue_status& queue) const;
 
     const producer_options& options_;
@@ -49,14 +48,14 @@ class silence_watch {
     reporter& log_;
     const task_ledger& ledger_;
     reply_consumer& replies_;
-    loss_handler on_lost_;
+    loss_handler on_missing_;
     status::status_reader reader_;
-    loss_detector detector_{clock::now()};
+    loss_detector detector_{options_.wait_grace};
     wake_up stopped_;
     clock::time_point silent_since_; // the last reply, or when there was none to wait for
     clock::time_point next_check_;
     std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
-    bool has_reported_untaken_ = false;
+    status::count consumers_;       // at the last roll call of this silence
     bool is_stopped_ = false;
 };
 

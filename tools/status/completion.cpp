@@ -1,5 +1,6 @@
 #include <status/completion.hpp>
 
+#include <cli/shell_word.hpp>
 #include <status/status_text.hpp>
 
 #include <fmt/format.h>
@@ -39,7 +40,19 @@ std::string why_uncertain(const queue_status& of) {
         return count_of(others, "consumer") +
                " did not answer the roll call, and may hold tasks (to answer, a worker must be "
                "allowed to declare '" +
-               roll_call_queue_of(of.queue) + "')";
+               roll_call_queue_of(of.queue) +
+               "', and have neither --must-exist nor --no-roll-call)";
+    return {};
+}
+
+std::string why_stalled(const queue_status& of) {
+    if (of.ready.value_or(0) + of.waiting.value_or(0) == 0)
+        return {};
+    if (of.is_paused == true)
+        return fmt::format("'{}' is paused; waiting for: taskwire resume {}", of.queue,
+                           shell_operands({of.queue}));
+    if (of.workers.empty() && of.consumers == 0U && of.silent_workers.value_or(0) == 0)
+        return fmt::format("no worker is taking tasks from '{}'; waiting for one", of.queue);
     return {};
 }
 

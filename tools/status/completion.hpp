@@ -10,6 +10,8 @@ namespace taskwire::tools::status {
 
 /// Why the queue may have tasks that its status does not show; "" if it shows all.
 std::string why_uncertain(const queue_status& of);
+/// Why the queue's tasks will not start; "" if it has none, or if they will.
+std::string why_stalled(const queue_status& of);
 
 /// Decides from successive samples when the work of some queues is done.
 ///

@@ -23,8 +23,16 @@ enum class queue_state { available, missing, unavailable, forbidden };
 enum class rigor {
     light,      // zeros are believed
     usual,      // zeros are proven, unless workers are active
-    proven,     // all zeros are proven
+    proven,     // all zeros are proven, and round delays are tried
     exhaustive, // and what was missing before is checked again
+};
+
+/// The best source that the names of a queue's retry and lease queues have come from.
+enum class name_source {
+    options, // the default delays and --retry
+    round_delays,
+    workers,
+    listing, // of the management API
 };
 
 /// A queue and its workers at one moment. All views of a queue are made from this.
@@ -40,12 +48,17 @@ struct queue_status {
     std::optional<bool> is_paused = {};
     queue_lengths retry_queues = {};  // those that exist
     queue_lengths failed_queues = {}; // the same
+    name_source names = name_source::workers;
 
     std::vector<worker_report> workers = {};
     count silent_workers = {};           // they take part in roll calls, but have not answered
     std::vector<std::string> notes = {}; // why something is unknown
     bool is_partial = false;             // nobody has asked for `waiting` and `failed`
 
+    /// True if no retry or lease queue can have been overlooked.
+    bool is_complete() const { return names == name_source::listing; }
+    /// True if `waiting` may well be too low, because no worker has named its queues.
+    bool is_lower_bound() const { return waiting && names < name_source::workers; }
     /// True if waiting will probably not help.
     bool is_mistaken() const {
         return state == queue_state::missing || state == queue_state::forbidden;

@@ -20,7 +20,6 @@ struct roll_call {
     std::string address;            // the queue from which its workers take questions
     std::size_t listener_count = 0; // its consumers
     std::optional<bool> is_paused = {};
-    bool is_probe = false; // that queue was missing, and one question checks whether it still is
 
     std::vector<worker_report> answers = {};
     std::optional<error> refusal = {}; // why the questions could not be sent

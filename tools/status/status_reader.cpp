@@ -1,8 +1,8 @@
 #include <status/status_reader.hpp>
 
 #include <broker/pause_marker.hpp>
+#include <broker/related_queues.hpp>
 #include <task_format/format.hpp>
-#include <task_format/usual_retry_times.hpp>
 
 #include <fmt/format.h>
 
@@ -16,6 +16,8 @@ namespace taskwire::tools::status {
 namespace {
 
 constexpr std::chrono::milliseconds recount_pause{20};
+/// The broker logs an error for each check that finds no worker.
+constexpr std::chrono::seconds first_worker_interval{9};
 
 error not_found() {
     return error(failure{make_error_code(reply_code::not_found)});
@@ -38,24 +40,7 @@ bool is_vouched_for(const queue_status& of) {
     });
 }
 
-std::set<std::string> retry_queues_of(const queue_status& of,
-                                      std::vector<std::chrono::milliseconds> times,
-                                      const broker_version& version) {
-    std::set<std::string> result;
-    for (const std::chrono::milliseconds time : with_delay_queue_times(std::move(times))) {
-        result.insert(retry_queue_name(of.queue, time));
-        if (needs_high_priority_retry_queues(version))
-            result.insert(retry_queue_name(of.queue, time, retry_priority::high));
-    }
-    return result;
-}
-
 } // namespace
-
-reader_options with_usual_retries(reader_options options) {
-    std::ranges::copy(usual_retry_times(), std::back_inserter(options.retries.times));
-    return options;
-}
 
 status_reader::status_reader(connection_pool& pool, reader_options options)
     : options_(std::move(options)), by_(pool), caller_(pool) {}
@@ -76,9 +61,7 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
                                                                rigor how) {
-    if (how == rigor::exhaustive)
-        refresh();
-    const broker_version version = co_await by_.version();
+    version_ = co_await by_.version();
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
     for (std::size_t at = 0; at < queues.size(); ++at) {
@@ -86,6 +69,8 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         co_await read_pause_of(result[at]);
         all.push_back(&result[at]);
     }
+    if (how == rigor::exhaustive)
+        refresh();
     co_await find_workers(all, how);
     for (queue_status& each : result) {
         if (std::ranges::any_of(each.workers, &worker_report::is_paused) &&
@@ -96,8 +81,9 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         if (each.is_partial)
             continue;
         if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
-            co_await count_other_tasks(each, version, how);
+            co_await count_other_tasks(each, how);
     }
+    answers_.clear();
     co_return result;
 }
 
@@ -109,14 +95,14 @@ void status_reader::learn_from(const queue_status& of) {
     if (failed > 0 && failed != known.failed)
         refusals_.suspect(failed_queue_for(of.queue));
     for (const worker_report& each : of.workers) {
-        known.retry_times.insert(each.retry_delays.begin(), each.retry_delays.end());
-        if (options_.follows_workers) {
-            if (!each.failed_queue.empty())
-                known.failed_queues.insert(each.failed_queue);
-            for (const std::string& name : each.lease_queues)
-                if (is_lease_of(of.queue, name))
-                    known.lease_queues.insert(name);
-        }
+        known.names = name_source::workers;
+        for (const std::string& name : retry_queues_of(of.queue, each.retry_delays, version_))
+            known.timer_queues.insert(name);
+        for (const std::string& name : each.lease_queues)
+            if (is_lease_of(of.queue, name))
+                known.timer_queues.insert(name);
+        if (options_.follows_workers && !each.failed_queue.empty())
+            known.failed_queues.insert(each.failed_queue);
         if (each.retried == 0 || retried == known.retried)
             continue;
         for (const std::chrono::milliseconds time : each.retry_delays)
@@ -159,6 +145,8 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& of) {
 /// only if it lasts.
 asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor how) {
     queues = co_await call_roll(queues, how);
+    for (const queue_status* each : queues) // a new consumer may be the first worker
+        histories_[each->queue].roll_call_due = {};
     const auto end = clock::now() + options_.answer_time / 2;
     wake_up pause(co_await asio::this_coro::executor);
     while (!queues.empty() && clock::now() < end) {
@@ -179,30 +167,20 @@ status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
     std::vector<queue_status*> doubtful;
     for (std::size_t at = 0; at < queues.size(); ++at) {
         queue_status& each = *queues[at];
-        const bool has_first_worker = calls[at].is_probe && !calls[at].answers.empty();
-        if (has_first_worker) {
-            refusals_.erase(calls[at].address);
-            refusals_.erase(each.queue);
-        }
         add_answers(each, std::move(calls[at]));
         co_await count_ready_tasks(each, how);
-        if (has_first_worker ||
-            (each.silent_workers && count_unexplained(each) > histories_[each.queue].unexplained))
+        if (each.silent_workers && count_unexplained(each) > histories_[each.queue].unexplained)
             doubtful.push_back(&each);
     }
     co_return doubtful;
 }
 
-/// The broker logs no error when it returns a question, so that checks a missing queue for free.
 asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of) {
     roll_call call{.address = roll_call_queue_of(of.queue), .is_paused = of.is_paused};
-    if (!can_probe_ && is_known_as_missing(call.address))
-        refusals_.suspect(call.address);
-    if (can_probe_ && is_known_as_missing(call.address) &&
-        call.address.size() <= short_string_size_max) {
-        call.is_probe = true;
-        call.listener_count = 1;
-        co_return call;
+    if (clock::time_point& due = histories_[of.queue].roll_call_due; clock::now() >= due) {
+        due = clock::now() + first_worker_interval;
+        if (is_known_as_missing(call.address))
+            refusals_.erase(call.address);
     }
     try {
         const queue_answer answer = co_await ask_for(call.address, false);
@@ -219,14 +197,11 @@ void status_reader::add_answers(queue_status& of, roll_call call) {
     std::ranges::sort(of.workers, {}, [](const worker_report& each) {
         return std::tie(each.host, each.pid, each.id);
     });
-    if (call.is_probe && !call.is_unroutable)
-        refusals_.suspect(call.address);
-    if (call.is_probe || call.is_unroutable)
+    if (call.is_unroutable)
         call.listener_count = 0;
     of.silent_workers = call.listener_count - std::min(call.listener_count, of.workers.size());
     const bool is_forbidden = call.refusal && call.refusal->code() == reply_code::access_refused;
-    can_probe_ = can_probe_ && !(call.is_probe && is_forbidden);
-    if (!call.refusal || call.is_probe)
+    if (!call.refusal)
         return;
     of.silent_workers.reset();
     add_note(of, "cannot ask the workers: " + advise_on(*call.refusal, of.queue).problem);
@@ -241,6 +216,8 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor h
     of.problem.reset();
     of.ready = of.consumers = std::nullopt;
     refusals_.suspect(of.queue); // the user expects it to exist
+    if (!of.workers.empty() && histories_[of.queue].names < name_source::workers)
+        refusals_.erase(of.queue); // the first worker has created it
     const bool needs_proof = how == rigor::usual ? !is_vouched_for(of) : how != rigor::light;
     try {
         const queue_answer answer = co_await ask_for(of.queue, needs_proof);
@@ -262,65 +239,92 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor h
     }
 }
 
-asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, broker_version version,
-                                                       rigor how) {
+/// The lease of a running task is left out. A consumer that has not answered may own any lease.
+std::set<std::string> status_reader::timer_queues_of(const queue_status& of, bool guesses) {
+    std::vector<std::chrono::milliseconds> delays = options_.retries.times;
+    if (guesses)
+        std::ranges::copy(round_delays(), std::back_inserter(delays));
+    std::set<std::string> result = histories_[of.queue].timer_queues;
+    for (const std::string& name : retry_queues_of(of.queue, delays, version_))
+        result.insert(name);
+    std::erase_if(result, [&of](const std::string& name) {
+        const auto is_renewing = [&name](const worker_report& each) {
+            return each.running > 0 && std::ranges::count(each.lease_queues, name) > 0;
+        };
+        return is_lease_of(of.queue, name) &&
+               (count_unexplained(of) > 0 || std::ranges::any_of(of.workers, is_renewing));
+    });
+    return result;
+}
+
+asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor how) {
     // Tasks arrive in these queues all the time while somebody works.
     const bool is_quiet = of.consumers == 0U && of.workers.empty();
     const bool needs_proof = how == rigor::usual ? is_quiet : how != rigor::light;
     history& known = histories_[of.queue];
     known.failed_queues.insert(failed_queue_for(of.queue));
-    of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
-    std::vector<std::chrono::milliseconds> times = options_.retries.times;
-    std::ranges::copy(known.retry_times, std::back_inserter(times));
-    // Guessing is slow, and finds only the queues of workers that have not answered.
-    const bool is_last = how == rigor::exhaustive;
     const bool guesses =
-        options_.last_guesses.empty()
-            ? options_.follows_workers && (!known.has_guessed || (is_last && of.workers.empty()))
-            : is_last;
-    if (guesses) {
-        std::ranges::copy(usual_retry_times(), std::back_inserter(times));
-        std::ranges::copy(options_.last_guesses, std::back_inserter(times));
-    }
-    std::set<std::string> waiting = retry_queues_of(of, times, version);
-    waiting.insert(known.guessed_queues.begin(), known.guessed_queues.end());
-    if (of.sum(&worker_report::running) == 0) // so no worker that has answered renews them
-        waiting.insert(known.lease_queues.begin(), known.lease_queues.end());
-    of.waiting = co_await count_all(waiting, needs_proof, of, of.retry_queues);
+        options_.tries_round_delays || (how >= rigor::proven && !known.has_guessed);
+    const std::set<std::string> timers = timer_queues_of(of, guesses);
+    std::set<std::string> all = known.failed_queues;
+    all.insert(timers.begin(), timers.end());
+    co_await ask_ahead(all, needs_proof);
+    of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
+    of.waiting = co_await count_all(timers, needs_proof, of, of.retry_queues);
+    for (const auto& each : of.retry_queues)
+        known.timer_queues.insert(each.first);
     if (guesses && of.waiting) {
         known.has_guessed = true;
-        for (const auto& each : of.retry_queues)
-            known.guessed_queues.insert(each.first);
+        known.names = std::max(known.names, name_source::round_delays);
     }
+    if (of.workers.empty() && (of.ready > 0U || of.waiting > 0U))
+        known.has_guessed = false; // a worker can come and go between two reads
+    of.names = known.names;
 }
 
 asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
                                                 queue_status& of, queue_lengths& found) {
     std::uint64_t total = 0;
     for (const std::string& name : queues) {
-        const count length = co_await count_in(name, needs_proof, of);
-        if (!length)
+        queue_answer answer;
+        try {
+            answer = co_await ask_for(name, needs_proof);
+        } catch (const error& fault) {
+            answer = no_count{advise_on(fault, name).problem};
+        }
+        if (const auto* none = std::get_if<no_count>(&answer)) {
+            add_note(of, none->why);
             co_return std::nullopt;
-        total += *length;
-        if (!is_known_as_missing(name))
-            found[name] = *length;
+        }
+        if (const auto* counts = std::get_if<queue_counts>(&answer)) {
+            found[name] = counts->ready;
+            total += counts->ready;
+        }
     }
     co_return total;
 }
 
-asio::awaitable<count> status_reader::count_in(std::string queue, bool needs_proof,
-                                               queue_status& of) {
-    try {
-        const queue_answer answer = co_await ask_for(queue, needs_proof);
-        if (const auto* counts = std::get_if<queue_counts>(&answer))
-            co_return counts->ready;
-        if (std::holds_alternative<no_such_queue>(answer))
-            co_return 0;
-        add_note(of, std::get<no_count>(answer).why);
-    } catch (const error& fault) {
-        add_note(of, advise_on(fault, queue).problem);
+asio::awaitable<std::set<std::string>> status_reader::drop_missing(std::set<std::string> queues) {
+    co_await ask_ahead(queues, false);
+    std::erase_if(queues, [this](const std::string& name) {
+        return is_known_as_missing(name) || is_missing_in(answers_, name);
+    });
+    answers_.clear();
+    co_return queues;
+}
+
+asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, bool needs_proof) {
+    std::vector<std::string> unknown;
+    for (const std::string& name : queues) {
+        if (is_known_as_missing(name) || answers_.contains(name))
+            continue;
+        if (refusals_.find(name, clock::now()) != nullptr)
+            co_return; // it is forbidden, and so are probably the others
+        if (!seen_queues_.contains(name))
+            unknown.push_back(name);
     }
-    co_return std::nullopt;
+    queue_answers found = co_await survey_side_by_side(by_, unknown, needs_proof);
+    answers_.merge(found);
 }
 
 asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool needs_proof) {
@@ -330,9 +334,11 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
     if (const error* known = refusals_.find(queue, clock::now()))
         throw *known;
     try {
-        if (needs_proof && queue.size() <= short_string_size_max) {
+        if (answers_.contains(queue))
+            answer = answers_.extract(queue).mapped();
+        else if (needs_proof)
             answer = co_await survey(by_, queue);
-        } else {
+        else {
             const auto counts = co_await read_counts(by_, queue);
             if (counts)
                 answer = *counts;
@@ -342,10 +348,12 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
             refusals_.add(queue, fault, clock::now());
         throw;
     }
-    if (std::holds_alternative<no_such_queue>(answer))
+    if (std::holds_alternative<no_such_queue>(answer)) {
         refusals_.add(queue, not_found(), clock::now());
-    else
+    } else {
         refusals_.erase(queue);
+        seen_queues_.insert(queue);
+    }
     co_return answer;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/queues.hpp>
+#include <broker/side_by_side.hpp>
 #include <status/queue_status.hpp>
 #include <status/refusal_cache.hpp>
 #include <status/roll_caller.hpp>
@@ -20,20 +20,15 @@ struct reader_options {
     std::string failed_queue = {};                // "": QUEUE.failed
     std::chrono::milliseconds answer_time{1'000}; // of the workers
     bool counts_leftovers = false;                // the failed and retry queues of a missing queue
-    /// Also counts the failed and lease queues that workers report, and guesses the retry queues of
-    /// workers that have left.
-    bool follows_workers = false;
-    /// Further retry delays. If there are any, only an exhaustive read guesses.
-    std::vector<std::chrono::milliseconds> last_guesses = {};
+    bool follows_workers = false;                 // also counts the failed queues that they report
+    bool tries_round_delays = false;              // whatever the rigor
     /// May change a status that has only its workers and ready tasks. If it returns false, the
     /// other queues are not counted: the broker logs an error for each one that is missing.
     std::function<bool(queue_status&)> after_roll_call = {};
 };
 
-/// Adds the usual_retry_times(), for a command that reads once and must not miss a retry queue.
-reader_options with_usual_retries(reader_options options);
-
-/// Reads the status of queues. It creates nothing, and connects again when it needs to.
+/// Finds the queues and workers that belong to work queues, and counts their tasks. It creates
+/// nothing, and connects again when it needs to.
 /// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
 class status_reader {
   public:
@@ -42,6 +37,8 @@ class status_reader {
     /// *Errors*: throws taskwire::error if the broker cannot be reached.
     asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
                                                     rigor how = rigor::usual);
+    /// Returns those of `queues` that may exist.
+    asio::awaitable<std::set<std::string>> drop_missing(std::set<std::string> queues);
     /// Forgets which queues and markers were missing.
     void refresh() { refusals_.clear(); }
     bool was_blocked() const { return caller_.was_blocked(); }
@@ -58,13 +55,14 @@ class status_reader {
 
     /// What earlier reads of a queue have found.
     struct history {
-        std::set<std::chrono::milliseconds> retry_times; // also of workers that have left
-        std::set<std::string> failed_queues;             // the same
-        std::set<std::string> lease_queues;              // the same
-        std::uint64_t unexplained = 0;                   // silent workers and other consumers
+        std::set<std::string>
+            timer_queues; // for retries and leases; also of workers that have left
+        std::set<std::string> failed_queues;
+        name_source names = name_source::options;
+        clock::time_point roll_call_due; // when to look for a missing roll-call queue again
+        std::uint64_t unexplained = 0;   // silent workers and other consumers
         std::uint64_t retried = 0;
         std::uint64_t failed = 0;
-        std::set<std::string> guessed_queues; // found by trying the usual_retry_times()
         bool has_guessed = false;
     };
 
@@ -76,14 +74,15 @@ class status_reader {
     void add_answers(queue_status& of, roll_call call);
     void learn_from(const queue_status& of);
     asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
-    asio::awaitable<void> count_other_tasks(queue_status& of, broker_version version, rigor how);
+    asio::awaitable<void> count_other_tasks(queue_status& of, rigor how);
+    std::set<std::string> timer_queues_of(const queue_status& of, bool guesses);
     /// Returns the total, and adds the queues that exist to `found`.
     asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
                                      queue_status& of, queue_lengths& found);
     /// `needs_proof`: a zero counts only if the queue's leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
-    /// 0 if it is missing.
-    asio::awaitable<count> count_in(std::string queue, bool needs_proof, queue_status& of);
+    /// Gets answers for the next ask_for() of each queue that may be missing.
+    asio::awaitable<void> ask_ahead(std::set<std::string> queues, bool needs_proof);
     bool is_known_as_missing(const std::string& name) const;
     advice advise_on(const error& fault, const std::string& queue) const;
 
@@ -92,7 +91,9 @@ class status_reader {
     roll_caller caller_;
     refusal_cache refusals_;
     std::map<std::string, history> histories_;
-    bool can_probe_ = true; // the user may publish questions
+    std::set<std::string> seen_queues_;
+    queue_answers answers_; // of ask_ahead()
+    broker_version version_;
 };
 
 } // namespace taskwire::tools::status

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace taskwire::tools::status {
 
 namespace {
@@ -65,8 +67,9 @@ std::vector<text_row> queue_rows(const std::vector<queue_status>& queues) {
         const bool is_exact = each.total(&worker_report::running).has_value();
         rows.push_back({each.queue, spell_count(each.ready),
                         spell_least(each.sum(&worker_report::running), is_exact),
-                        spell_count(each.waiting), spell_count(each.failed),
-                        spell_least(each.workers.size(), is_exact), spell_state(each)});
+                        spell_count(each.waiting) + (each.is_lower_bound() ? "+" : ""),
+                        spell_count(each.failed), spell_least(each.workers.size(), is_exact),
+                        spell_state(each)});
     }
     return rows;
 }
@@ -104,6 +107,15 @@ std::vector<std::string> remarks_on(const queue_status& of) {
     return result;
 }
 
+std::string describe_unchecked(const std::vector<queue_status>& queues) {
+    const auto first = std::ranges::find_if(queues, &queue_status::is_lower_bound);
+    if (first == queues.end())
+        return {};
+    return fmt::format("without a worker to ask, leases and {} retry delays were not checked; see "
+                       "--retry and --api-url",
+                       first->names == name_source::options ? "non-default" : "unusual");
+}
+
 std::string describe_held_tasks(const queue_status& of) {
     const std::uint64_t running = of.sum(&worker_report::running);
     const std::uint64_t unstarted = of.sum(&worker_report::prefetched);
@@ -124,6 +136,8 @@ std::string render_text(const std::vector<queue_status>& queues) {
     for (const queue_status& each : queues)
         for (std::string& remark : remarks_on(each))
             remarks.push_back(std::move(remark));
+    if (std::string unchecked = describe_unchecked(queues); !unchecked.empty())
+        remarks.push_back(std::move(unchecked));
     for (const std::string& part : {join_lines(worker_lines(queues)), join_lines(remarks)})
         result += part.empty() ? "" : "\n" + part;
     return result;

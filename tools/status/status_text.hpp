@@ -25,6 +25,9 @@ std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
 /// Sentences about who has not answered, and why counts are unknown.
 std::vector<std::string> remarks_on(const queue_status& of);
 
+/// One line on what was not checked; "" unless a count is a lower bound for that reason.
+std::string describe_unchecked(const std::vector<queue_status>& queues);
+
 /// A warning about the tasks that a purge or a move cannot reach; "" if there are none.
 std::string describe_held_tasks(const queue_status& of);
 

@@ -211,6 +211,8 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
         for (const std::string& remark : remarks_on(each))
             screen.add(remark, style::faint);
     }
+    if (const std::string unchecked = describe_unchecked(state.queues); !unchecked.empty())
+        screen.add(unchecked, style::faint);
     // The charts get up to half of the rest.
     const std::size_t share = screen.room() / 2 / std::max<std::size_t>(state.queues.size(), 1);
     if (share > chart_head_height && size.width >= chart_width_min)

@@ -95,6 +95,7 @@ nlohmann::ordered_json to_json(const worker_report& report) {
             {"queue_unavailable", report.is_queue_unavailable},
             {"oldest_tasks", std::move(tasks)},
             {"retry_delays_ms", std::move(delays)},
+            {"replies", report.replies ? object(*report.replies) : object()},
             {"failed_queue", report.failed_queue},
             {"lease_queues", report.lease_queues}};
 }
@@ -122,6 +123,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
                          .waiting_for = text("waiting_for")};
     if (result.id.empty())
         return std::nullopt;
+    if (const nlohmann::json& replies = member_of(all, "replies"); replies.is_boolean())
+        result.replies = replies.get<bool>();
     for (const nlohmann::json& each : member_of(all, "oldest_tasks"))
         if (result.oldest_tasks.size() < worker_report::task_count_max)
             result.oldest_tasks.push_back(

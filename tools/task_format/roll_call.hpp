@@ -57,7 +57,8 @@ struct worker_report {
     std::vector<std::chrono::milliseconds> retry_delays = {};
     std::string failed_queue = {};
     std::vector<std::string> lease_queues = {};
-    std::string waiting_for = {}; // the option of a shared limit that is reached, or ""
+    std::string waiting_for = {};     // the option of a shared limit that is reached, or ""
+    std::optional<bool> replies = {}; // it has --reply; older workers do not say
 };
 
 nlohmann::ordered_json to_json(const worker_report& report);

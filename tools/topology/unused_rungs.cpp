@@ -1,7 +1,7 @@
 #include <topology/unused_rungs.hpp>
 
+#include <broker/related_queues.hpp>
 #include <task_format/format.hpp>
-#include <task_format/usual_retry_times.hpp>
 
 #include <algorithm>
 #include <iterator>
@@ -9,7 +9,7 @@
 namespace taskwire::tools::topology {
 
 delays unused_times(const delays& retries, const delays& former) {
-    delays candidates = usual_retry_times();
+    delays candidates = round_delays();
     candidates.insert(candidates.end(), former.begin(), former.end());
     std::sort(candidates.begin(), candidates.end());
     candidates.erase(std::unique(candidates.begin(), candidates.end()), candidates.end());

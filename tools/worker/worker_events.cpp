@@ -41,8 +41,6 @@ void worker::on_event(const scheduling::task_event& what) {
     monitor_.on_event(what);
     lifecycle_.on_event(what);
     const std::size_t queue = what.queue.value_or(0);
-    if (what.kind == scheduling::event_kind::kept)
-        queues_[queue].retries.on_kept();
     if (what.kind == scheduling::event_kind::retried && options_.exit_when_empty)
         empty_check_.on_retried(what);
     if (what.kind == scheduling::event_kind::breaker_opened)

@@ -273,7 +273,8 @@ worker_report monitor::report_on(std::size_t queue) const {
                          .is_queue_unavailable = of.loss || context_.outages.awaits_queue(of.name),
                          .retry_delays = options_.retries.delays.times,
                          .failed_queue = of.failed,
-                         .lease_queues = of.leases.queues()};
+                         .lease_queues = of.leases.queues(),
+                         .replies = options_.replies};
     for (const shared_limit& each : limits_)
         if (result.waiting_for.empty() && each.is_reached())
             result.waiting_for = each.setting();

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/queues.hpp>
+#include <broker/side_by_side.hpp>
 #include <worker/connections.hpp>
 
 #include <string>
@@ -25,6 +25,9 @@ class queue_counter {
 
     /// See tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
+    asio::awaitable<queue_answers> survey_side_by_side(const std::vector<std::string>& queues) {
+        return tools::survey_side_by_side(over_.control(), queues, false);
+    }
     /// Counts with a basic.get, which also restarts the timer of an `expires` policy.
     asio::awaitable<void> renew(std::string queue);
     asio::awaitable<broker_version> version();

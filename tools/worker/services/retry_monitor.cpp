@@ -1,14 +1,11 @@
 #include <worker/services/retry_monitor.hpp>
 
 #include <broker/advice.hpp>
-#include <task_format/format.hpp>
-#include <units/duration.hpp>
+#include <broker/related_queues.hpp>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
-#include <set>
 #include <utility>
 
 namespace taskwire::tools::worker {
@@ -32,20 +29,22 @@ constexpr std::chrono::hours renewal_if_used{12};
 } // namespace
 
 retry_monitor::retry_monitor(const strand& executor, queue_counter& counter,
-                             const connection_watch& outages, reporter& log,
-                             const queue_choice& queue,
-                             const std::vector<std::chrono::milliseconds>& delays,
-                             std::string policy)
+                             const connection_watch& outages, reporter& log, std::string queue,
+                             std::vector<std::chrono::milliseconds> delays, std::string policy)
     : service(executor),
       counter_(counter),
       outages_(outages),
       log_(log),
-      failed_queue_(queue.failed),
-      policy_(std::move(policy)) {
-    for (const retry_priority priority : {retry_priority::normal, retry_priority::high})
-        for (const std::chrono::milliseconds each : std::set(delays.begin(), delays.end()))
-            queues_.push_back(
-                {each, priority, retry_queue_name(queue.name, each, priority), rung_watch(each)});
+      queue_(std::move(queue)),
+      delays_(std::move(delays)),
+      policy_(std::move(policy)) {}
+
+retry_monitor::retry_queue& retry_monitor::entry_for(const std::string& name) {
+    if (const auto known = std::ranges::find(queues_, name, &retry_queue::name);
+        known != queues_.end())
+        return *known;
+    const std::chrono::milliseconds time{std::stoll(name.substr(name.rfind('.') + 1))};
+    return queues_.emplace_back(retry_queue{time, name});
 }
 
 asio::awaitable<void> retry_monitor::run() {
@@ -60,15 +59,12 @@ asio::awaitable<void> retry_monitor::run() {
 
 void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds at_least) {
     const auto now = clock::now();
-    for (retry_queue& each : queues_) {
-        if (each.name != name)
-            continue;
-        each.state = existence::present;
-        each.own.add(now, now + at_least);
-        // A longer wait is seen in the queue itself.
-        const auto unseen = std::min<std::chrono::milliseconds>(each.time, move_time_max);
-        moving_until_ = std::max(moving_until_, now + unseen + move_time_max);
-    }
+    retry_queue& used = entry_for(name);
+    used.is_missing = false;
+    used.due_times.insert(now + at_least);
+    // A longer wait is seen in the queue itself.
+    const auto unseen = std::min<std::chrono::milliseconds>(used.time, move_time_max);
+    moving_until_ = std::max(moving_until_, now + unseen + move_time_max);
     if (now + at_least < check_at_) { // that check would be too late
         check_at_ = std::min(check_at_, next_check_at());
         wake();
@@ -76,7 +72,6 @@ void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds 
 }
 
 asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
-    const auto asked_at = clock::now();
     const queue_answer answer = co_await counter_.survey(which.name);
     if (const auto* none = std::get_if<no_count>(&answer)) {
         if (++which.failure_count == 2) {
@@ -87,25 +82,14 @@ asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
     }
     which.failure_count = 0;
     const auto* counts = std::get_if<queue_counts>(&answer);
-    which.state = counts != nullptr ? existence::present : existence::missing;
+    which.is_missing = counts == nullptr;
     const auto now = clock::now();
     if (counts == nullptr) {
-        lose_all(which);
+        on_missing(which.name);
         co_return true;
     }
-    if (which.own.on_count(counts->ready, asked_at, now)) {
-        log_.warning(fmt::format(
-            "tasks have left '{}' before their time; a policy with 'message-ttl' returns them "
-            "early, and one with 'expires' deletes them; this policy prevents that: {}",
-            which.name, policy_));
-    }
+    which.due_times.erase(which.due_times.begin(), which.due_times.upper_bound(now));
     co_await renew(which, counts->ready > 0);
-    if (which.watch.on_count(counts->ready, now)) {
-        log_.warning(fmt::format("tasks stay in '{}' for more than {}, but should wait for {}; "
-                                 "check whether it has a leader: rabbitmq-queues quorum_status {}",
-                                 which.name, format_duration(which.time + rung_watch::grace),
-                                 format_duration(which.time), shell_word(which.name)));
-    }
     if (counts->ready > 0) {
         moving_until_ = std::max(moving_until_, now + move_time_max);
         co_return false;
@@ -131,13 +115,10 @@ asio::awaitable<void> retry_monitor::renew(retry_queue& which, bool has_tasks) {
 }
 
 void retry_monitor::on_missing(const std::string& name) {
-    for (retry_queue& each : queues_)
-        if (each.name == name)
-            lose_all(each);
-}
-
-void retry_monitor::lose_all(retry_queue& which) {
-    const std::size_t count = which.own.lose_all(clock::now());
+    retry_queue& which = entry_for(name);
+    const auto count =
+        std::distance(which.due_times.upper_bound(clock::now()), which.due_times.end());
+    which.due_times.clear();
     if (count == 0)
         return;
     has_lost_tasks_ = true;
@@ -148,19 +129,28 @@ void retry_monitor::lose_all(retry_queue& which) {
                "this policy keeps it from expiring: " + policy_);
 }
 
+/// It searches for further queues only once, and so as late as it can.
 asio::awaitable<bool> retry_monitor::are_empty() {
+    const bool are_known_empty = co_await are_known_queues_empty();
+    if (!are_known_empty || has_searched_)
+        co_return are_known_empty;
+    const broker_version version = co_await counter_.version();
+    const std::vector<std::string> names = retry_queues_of(queue_, delays_, version);
+    const queue_answers found = co_await counter_.survey_side_by_side(names);
+    for (const std::string& name : names)
+        if (!is_missing_in(found, name))
+            entry_for(name);
+    has_searched_ = true;
+    co_return co_await are_known_queues_empty();
+}
+
+asio::awaitable<bool> retry_monitor::are_known_queues_empty() {
     for (retry_queue& each : queues_) {
-        if (each.priority == retry_priority::high && each.state == existence::unknown) {
-            const broker_version version = co_await counter_.version();
-            if (!needs_high_priority_retry_queues(version))
-                each.state = existence::missing; // the broker would log the question as an error
-        }
-        if (each.state == existence::missing)
+        if (each.is_missing)
             continue;
         const bool has_none = co_await is_empty(each);
         if (!has_none) {
-            if (each.state == existence::present && each.failure_count == 0 &&
-                each.time >= long_wait) {
+            if (each.failure_count == 0 && each.time >= long_wait) {
                 log_.warning_once(
                     fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
                                 "'{}'; --exit-when-idle would not wait for them",
@@ -181,34 +171,15 @@ retry_monitor::clock::time_point retry_monitor::next_check_at() const {
                             [](const retry_queue& each) { return each.failure_count > 1; }))
         return next;
     for (const retry_queue& each : queues_)
-        if (const auto due = each.own.next_due())
-            next = std::min(next, *due - check_lead);
+        if (!each.due_times.empty())
+            next = std::min(next, *each.due_times.begin() - check_lead);
     return std::max(next, now + check_interval_min);
-}
-
-/// What others take counts as missing, unless they are still at it.
-asio::awaitable<void> retry_monitor::check_failed_queue() {
-    const queue_answer answer = co_await counter_.survey(failed_queue_);
-    if (std::holds_alternative<no_count>(answer))
-        co_return;
-    const auto* counts = std::get_if<queue_counts>(&answer);
-    const std::uint32_t ready = counts != nullptr ? counts->ready : 0;
-    const std::uint64_t missing = kept_.on_count(ready);
-    if (missing > 0 && (!counts || counts->consumers == 0)) {
-        log_.warning_once(
-            fmt::format("'{}' has lost failed tasks, unless another client removed them; a policy "
-                        "with a length limit drops the oldest; this policy keeps them all: {}",
-                        failed_queue_, policy_));
-        log_.detail(fmt::format("{} are missing; there are {}", missing, ready));
-    }
 }
 
 asio::awaitable<void> retry_monitor::check() {
     try {
-        if (!kept_.is_empty())
-            co_await check_failed_queue();
         for (retry_queue& each : queues_)
-            if (each.state == existence::present)
+            if (!each.is_missing)
                 co_await is_empty(each);
     } catch (const error& refusal) {
         log_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));

@@ -4,26 +4,26 @@
 #include <console/reporter.hpp>
 #include <worker/services/queue_counter.hpp>
 #include <worker/services/service.hpp>
-#include <worker/services/waiting_tasks.hpp>
 
 #include <chrono>
-#include <cstdint>
+#include <list>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace taskwire::tools::worker {
 
-/// Watches the retry queues and the failed queue of one work queue. It reports tasks that vanish
-/// from them or stay for too long, and keeps the retry queues from expiring.
+/// Watches the retry queues of one work queue. It keeps them from expiring, and reports if one is
+/// deleted with tasks of this worker.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class retry_monitor : public service {
   public:
     /// `policy`: the command that sets a policy under which no task is lost.
     retry_monitor(const strand& executor, queue_counter& counter, const connection_watch& outages,
-                  reporter& log, const queue_choice& queue,
-                  const std::vector<std::chrono::milliseconds>& delays, std::string policy);
+                  reporter& log, std::string queue, std::vector<std::chrono::milliseconds> delays,
+                  std::string policy);
 
     asio::awaitable<void> run();
     /// Asks only about queues that were seen or used, because the broker logs a missing one as an
@@ -34,8 +34,6 @@ class retry_monitor : public service {
     void on_retry(const std::string& name, std::chrono::milliseconds at_least);
     /// That retry queue has been deleted.
     void on_missing(const std::string& name);
-    /// A task of this worker is in the failed queue.
-    void on_kept() { kept_.add(); }
 
     /// True if no task waits in a retry queue or is on its way back: for a moment the broker shows
     /// such a task in neither queue. *Errors*: throws taskwire::error.
@@ -44,14 +42,11 @@ class retry_monitor : public service {
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
-    enum class existence { unknown, missing, present };
     struct retry_queue {
         std::chrono::milliseconds time;
-        retry_priority priority;
         std::string name;
-        rung_watch watch;
-        waiting_tasks own = {};
-        existence state = existence::unknown;
+        std::multiset<clock::time_point> due_times = {}; // of this worker's tasks
+        bool is_missing = false;
         std::optional<clock::time_point> renewed_at = {};
         int failure_count = 0; // of consecutive checks
     };
@@ -59,18 +54,19 @@ class retry_monitor : public service {
     clock::time_point next_check_at() const;
     asio::awaitable<bool> is_empty(retry_queue& which);
     asio::awaitable<void> renew(retry_queue& which, bool has_tasks);
-    void lose_all(retry_queue& which);
-    asio::awaitable<void> check_failed_queue();
+    retry_queue& entry_for(const std::string& name);
+    asio::awaitable<bool> are_known_queues_empty();
 
     queue_counter& counter_;
     const connection_watch& outages_;
     reporter& log_;
-    std::vector<retry_queue> queues_;
-    std::string failed_queue_;
+    std::string queue_;
+    std::vector<std::chrono::milliseconds> delays_;
     std::string policy_;
-    kept_tasks kept_;
+    std::list<retry_queue> queues_; // it grows while coroutines go through it
     clock::time_point check_at_ = {};
     clock::time_point moving_until_ = {};
+    bool has_searched_ = false;
     bool has_lost_tasks_ = false;
     bool is_forbidden_ = false; // to check at all
     bool may_renew_ = true;
