@@ -112,8 +112,8 @@ taskwire_add_room(browse
     USES taskwire_tools_broker)
 taskwire_add_room(status
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp
-        status_text.cpp top_view.cpp trend.cpp
-    USES taskwire_tools_broker)
+        status_text.cpp top_view.cpp trend.cpp vhost_listing.cpp
+    USES taskwire_tools_management)
 
 # The subcommands. None sees another.
 taskwire_add_room(producer

@@ -54,7 +54,7 @@ command_help delete_help() {
              "consumers are connected.",
              "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
              "come from QUEUE, and a failed queue with another name always stays.",
-             "AMQP cannot list queues. Retry queues are found if their delay is a round number or "
+             "Without --api-url, retry queues are found if their delay is a round number or "
              "is in --retry. The lease queue of a killed worker is found once its task has "
              "returned to QUEUE."},
         .common_options = {"--yes", "--retry", "--url"},
@@ -66,7 +66,7 @@ command_help delete_help() {
 }
 
 command_table table_of(delete_options& out) {
-    return make_table(
+    command_table table = make_table(
         "delete", delete_help(),
         with_reader_options(
             {{"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"},
@@ -76,6 +76,8 @@ command_table table_of(delete_options& out) {
               "first: this command cannot see them."}},
             out.reader),
         out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
 }
 
 /// The queues to delete, with their counts.
@@ -274,7 +276,7 @@ asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
 /// missing queue.
 asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
                                         const status::queue_status& of) {
-    if (of.ready > 0U && of.ready <= searched_count_max) {
+    if (!of.is_complete() && of.ready > 0U && of.ready <= searched_count_max) {
         co_await by.disconnect(); // connections may be limited
         const client on = co_await run.pool().open_main();
         const std::set<std::string> leases =
@@ -370,10 +372,10 @@ asio::awaitable<int> delete_parts(session& run, control_channel& by, const statu
                                 of.queue, status::spell_count(of.ready.value_or(0)),
                                 status::spell_count(of.waiting),
                                 status::spell_count(failed.deleted)));
-    run.log().info(fmt::format(
-        "AMQP cannot list queues: after a killed worker or an unusual --retry, check rabbitmqctl "
-        "list_queues for '{0}.lease.*' and '{0}.retry.*', and delete those by name",
-        of.queue));
+    if (!of.is_complete())
+        run.log().info(fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
+                                   "'{0}.retry.*' may remain; delete finds those with --api-url",
+                                   of.queue));
     co_return exit_status;
 }
 

@@ -42,7 +42,8 @@ command_help move_help() {
              "tasks that are ready when it starts, with their properties and headers.",
              "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
              "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
-             "at a time, and no faster than its consumers take them.",
+             "at a time, and no faster than its consumers take them. With --api-url, that applies "
+             "only if TO can drop tasks.",
              "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
              "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
@@ -69,6 +70,7 @@ command_table table_of(move_options& out) {
         out.reader);
     std::erase_if(options, [](const option& each) { return each.names == "--failed-queue"; });
     command_table table = make_table("move", move_help(), std::move(options), out.shared, true);
+    management::add_api_option(table, out.reader.api_url);
     table.only_one.push_back({"to-url-file", "to-url"});
     return table;
 }
@@ -90,7 +92,8 @@ class mover {
           options_(options),
           from_(std::move(from)),
           target_(target),
-          pass_(run.pool(), run.log()) {}
+          pass_(run.pool(), run.log()),
+          reader_(run.pool(), options.reader) {}
 
     asio::awaitable<int> move() {
         std::optional<queue_type> new_type;
@@ -98,7 +101,7 @@ class mover {
             new_type = options_.shared.type;
         const client source = co_await session_.pool().open_main();
         try {
-            co_await target_.open(new_type);
+            co_await target_.open(new_type, options_.has_target_broker() ? nullptr : reader_.api());
         } catch (const error& fault) {
             advice problem = advise(fault, target_.context());
             if (is_missing(fault))
@@ -237,11 +240,12 @@ class mover {
     }
 
     asio::awaitable<void> report_remaining_tasks() {
-        status::status_reader reader(session_.pool(), options_.reader);
         const std::vector<std::string> names(1, from_);
         std::vector<status::queue_status> found(1);
         try {
-            found = co_await reader.read(names, status::rigor::light);
+            found = co_await reader_.read(names, status::rigor::light);
+        } catch (const management::api_error& fault) {
+            session_.log().warning(fault.what());
         } catch (const error& fault) {
             session_.log().detail(fault.what());
         }
@@ -270,6 +274,7 @@ class mover {
     std::string from_;
     move_target& target_;
     browse::queue_pass pass_;
+    status::status_reader reader_;
     std::uint32_t room_ = 0;                   // in the current group
     std::vector<browse::read_task> confirmed_; // of that group
     std::optional<advice> problem_;

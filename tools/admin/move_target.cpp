@@ -43,7 +43,7 @@ move_target::move_target(session& run, connection_pool& pool, std::string queue,
     });
 }
 
-asio::awaitable<void> move_target::open(std::optional<queue_type> new_type) {
+asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api) {
     if (!by_.pool().main())
         co_await by_.pool().open_main();
     co_await by_.ready();
@@ -62,6 +62,8 @@ asio::awaitable<void> move_target::open(std::optional<queue_type> new_type) {
         co_await create_failed_queue(by_, failed_queue_of(queue_));
         co_await declare(by_, plan);
     }
+    if (api != nullptr && !is_unchecked_)
+        is_unchecked_ = co_await api->drops_nothing(queue_);
     if (may_count_ && !is_unchecked_) {
         co_await inspect(by_.pool().main());
         co_await look_for_workers();

@@ -16,6 +16,7 @@ struct target_checks {
 /// The queue that `move` fills. A full queue can confirm a task and drop its oldest one. So tasks
 /// go in groups, whose size depends on what is known:
 ///
+/// - A queue that drops nothing, according to the management API, needs no checks.
 /// - A queue that is declared to reject tasks when it is full takes any group.
 /// - A queue that is declared with a length limit is filled up to that limit.
 /// - Any other queue may have a limit from a policy, which only its length reveals. Without readers
@@ -24,13 +25,14 @@ struct target_checks {
 ///
 /// If it cannot know that the next task is safe, it warns and goes on, unless it `stops_in_doubt`.
 ///
-/// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error.
+/// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
     move_target(session& run, connection_pool& pool, std::string queue, target_checks checks);
 
-    /// Checks that the queue exists, or creates it if there is a `new_type`.
-    asio::awaitable<void> open(std::optional<queue_type> new_type);
+    /// Checks that the queue exists, or creates it if there is a `new_type`. `api` is that of its
+    /// broker, or null.
+    asio::awaitable<void> open(std::optional<queue_type> new_type, management::api* api);
     /// Returns how many tasks the group may have; 0 if no further task is safe.
     asio::awaitable<std::uint32_t> start_group();
     advice explain_lack_of_room() const;

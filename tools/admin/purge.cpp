@@ -36,7 +36,7 @@ command_table table_of(purge_options& out) {
             with_usual_statuses({{"0", "The tasks were deleted."},
                                  {"1", "You did not confirm, and nothing was deleted."},
                                  {"75", "The broker did not answer, so the outcome is unknown."}})};
-    return make_table(
+    command_table table = make_table(
         "purge", std::move(help),
         with_reader_options(
             {{"--ready", takes::nothing(out.takes_ready), "Delete the ready tasks (the default)"},
@@ -46,6 +46,8 @@ command_table table_of(purge_options& out) {
              {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"}},
             out.reader),
         out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
 }
 
 /// "3 ready, 2 waiting and 0 failed", as far as the options include them.

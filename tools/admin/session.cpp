@@ -31,11 +31,8 @@ std::optional<std::vector<std::string>> parse_queues(const invocation& call,
     }
     check(shared);
     std::ranges::for_each(line.operands, check_queue);
-    if (line.operands.size() < count_min) {
-        throw usage_error(count_min > 1 ? "give two queues, FROM and TO"
-                                        : "QUEUE is missing; AMQP cannot list the queues of a "
-                                          "broker, but rabbitmqctl list_queues can");
-    }
+    if (line.operands.size() < count_min)
+        throw usage_error(count_min > 1 ? "give two queues, FROM and TO" : "QUEUE is missing");
     if (line.operands.size() > count_min && !allows_more)
         throw usage_error(fmt::format("unexpected argument '{}'", line.operands[count_min]));
     return line.operands;
@@ -50,6 +47,13 @@ command_table make_table(std::string name, command_help help, std::vector<option
                         .operands = "a QUEUE"};
     add_shared_options(table, shared, {.has_queue_type = creates_queues});
     return table;
+}
+
+void require_queue_or_api(const std::vector<std::string>& queues,
+                          const status::reader_options& options) {
+    if (queues.empty() && options.api_url.empty())
+        throw usage_error(
+            "QUEUE is missing; to show all queues, give the management API with --api-url");
 }
 
 std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out) {
@@ -96,6 +100,8 @@ int session::run(asio::awaitable<int> work, const std::function<void()>& clean_u
     try {
         if (thrown)
             std::rethrow_exception(thrown);
+    } catch (const management::api_error& fault) {
+        return fail(fault.reason());
     } catch (const error& fault) {
         return fail(doubt_.empty() ? advise(fault, context({}))
                                    : advise_on_change(fault, context({}), doubt_));

@@ -28,6 +28,10 @@ std::optional<std::vector<std::string>> parse_queues(const invocation& call,
 command_table make_table(std::string name, command_help help, std::vector<option> options,
                          shared_options& shared, bool creates_queues = false);
 
+/// For a command that shows all queues if none is named. *Errors*: throws usage_error.
+void require_queue_or_api(const std::vector<std::string>& queues,
+                          const status::reader_options& options);
+
 /// --retry, --failed-queue and --within.
 std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out);
 
@@ -39,7 +43,7 @@ class session {
   public:
     session(const invocation& call, const shared_options& shared);
 
-    /// Returns the exit status of `work`, or that of its taskwire::error, which it reports.
+    /// Returns the exit status of `work`, or that of its AMQP or API error, which it reports.
     /// It then calls `clean_up`, and closes the connections.
     int run(asio::awaitable<int> work, const std::function<void()>& clean_up = {});
 

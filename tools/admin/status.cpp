@@ -19,22 +19,27 @@ struct status_options {
 command_table table_of(status_options& out) {
     command_help help{
         .summary = "show the tasks and workers of queues",
-        .usage = {"[OPTIONS] QUEUE..."},
+        .usage = {"[OPTIONS] [QUEUE...]"},
         .examples = {{"taskwire status mails", "one queue and its workers"},
                      {"taskwire status mails thumbs", "several queues"},
+                     {"taskwire status --api-url http://localhost:15672", "all queues"},
                      {"taskwire status --json mails | jq .ready", "one count, for a script"}},
         .description =
             {"READY tasks are in the queue, RUNNING tasks have been started by a worker, "
              "and WAITING tasks wait for a retry or a delay. The broker cannot count "
              "running tasks, so this command asks the workers. If some consumers do not "
-             "answer, a count ends in + or is shown as ?. In JSON it is then null."},
-        .common_options = {"--json", "--within", "--failed-queue", "--url"},
+             "answer, a count ends in + or is shown as ?. In JSON it is then null.",
+             "Without a worker or --api-url, WAITING is a lower bound: it covers only the default "
+             "retry delays and --retry."},
+        .common_options = {"--json", "--within", "--failed-queue", "--url", "--api-url"},
         .statuses = with_usual_statuses({{"0", "All queues are available."}})};
-    return make_table("status", std::move(help),
-                      with_reader_options({{"--json", takes::nothing(out.is_json),
-                                            "Print one JSON object per queue"}},
-                                          out.reader),
-                      out.shared);
+    command_table table = make_table("status", std::move(help),
+                                     with_reader_options({{"--json", takes::nothing(out.is_json),
+                                                           "Print one JSON object per queue"}},
+                                                         out.reader),
+                                     out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
 }
 
 asio::awaitable<int> show_status(session& run, status::status_reader& reader,
@@ -55,9 +60,10 @@ asio::awaitable<int> show_status(session& run, status::status_reader& reader,
 
 int run_status(const invocation& call) {
     status_options options;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 1, true);
+    const auto queues = parse_queues(call, table_of(options), options.shared, 0, true);
     if (!queues)
         return to_int(exit_code::ok);
+    require_queue_or_api(*queues, options.reader);
     session run(call, options.shared);
     status::status_reader reader(run.pool(), options.reader);
     return run.run(show_status(run, reader, *queues, options.is_json));

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <csignal>
 #include <ctime>
+#include <map>
 
 namespace taskwire::tools::admin {
 
@@ -28,23 +29,27 @@ struct top_options {
 command_table table_of(top_options& out) {
     command_help help{
         .summary = "watch queues and their workers, live",
-        .usage = {"[OPTIONS] QUEUE..."},
+        .usage = {"[OPTIONS] [QUEUE...]"},
         .examples = {{"taskwire top mails thumbs", "q quits"},
                      {"taskwire top -d 5s mails", "update every five seconds"},
                      {"taskwire top -d 1m mails >>mails.log", "log one line per minute"}},
         .description = {"This shows what taskwire status does, together with the rates at which "
                         "tasks arrive and finish, charts, the estimated time until each queue is "
                         "empty, and the running tasks. If stdout is not a terminal, it prints one "
-                        "line per queue at each update. It keeps running if the broker restarts."},
-        .common_options = {"--interval", "--count", "--url"},
+                        "line per queue at each update. It keeps running if the broker restarts.",
+                        "With --api-url and no QUEUE, it shows all queues."},
+        .common_options = {"--interval", "--count", "--url", "--api-url"},
         .statuses = with_usual_statuses({{"0", "It was stopped, or --count was reached."}})};
-    return make_table("top", std::move(help),
-                      with_reader_options(
-                          {{"-d,--interval", takes::time(out.interval, parse_positive_duration),
-                            "Time between updates"},
-                           {"-n,--count", takes::number(out.sample_count), "Exit after N updates"}},
-                          out.reader),
-                      out.shared);
+    command_table table =
+        make_table("top", std::move(help),
+                   with_reader_options(
+                       {{"-d,--interval", takes::time(out.interval, parse_positive_duration),
+                         "Time between updates"},
+                        {"-n,--count", takes::number(out.sample_count), "Exit after N updates"}},
+                       out.reader),
+                   out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
 }
 
 /// *Lifetimes*: what it gets by reference is borrowed.
@@ -58,14 +63,14 @@ class live_view {
           signals_(run.executor()),
           next_sample_(run.executor()) {
         state_.broker = run.context({}).hosts;
-        state_.trends.resize(queues_.size());
     }
 
     /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
     asio::awaitable<int> watch() {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);
-        if (std::ranges::all_of(state_.queues, &status::queue_status::is_mistaken))
+        if (!queues_.empty() &&
+            std::ranges::all_of(state_.queues, &status::queue_status::is_mistaken))
             co_return session_.report_problems(state_.queues);
         open();
         for (std::uint64_t count = 1; !is_stopped_; ++count) {
@@ -111,18 +116,26 @@ class live_view {
         try {
             state_.queues = co_await reader_.read(queues_);
             state_.outage.clear();
+            co_return;
+        } catch (const management::api_error& fault) {
+            state_.outage = fault.what();
         } catch (const error& fault) {
             state_.outage = advise(fault, session_.context({})).problem;
-            for (status::queue_status& each : state_.queues)
-                each = {.queue = each.queue, .state = status::queue_state::unavailable};
         }
+        for (status::queue_status& each : state_.queues)
+            each = {.queue = each.queue, .state = status::queue_state::unavailable};
     }
 
     /// Returns false if the reader of stdout has gone.
     bool show() {
         state_.time = fmt::format("{:%T}", fmt::localtime(std::time(nullptr)));
-        for (std::size_t at = 0; at < queues_.size(); ++at)
-            state_.trends[at].add(state_.queues[at], std::chrono::steady_clock::now());
+        std::map<std::string, status::trend> before = std::exchange(trends_, {});
+        state_.trends.clear();
+        for (const status::queue_status& each : state_.queues) {
+            status::trend& next = state_.trends.emplace_back(before[each.queue]);
+            next.add(each, std::chrono::steady_clock::now());
+            trends_[each.queue] = next;
+        }
         if (screen_)
             screen_->redraw();
         return screen_ || print(status::render_plain(state_));
@@ -133,6 +146,7 @@ class live_view {
     std::vector<std::string> queues_;
     status::status_reader reader_;
     status::top_state state_;
+    std::map<std::string, status::trend> trends_; // by name, because listed queues come and go
     end_signals signals_;
     wake_up next_sample_;
     std::optional<full_screen> screen_;
@@ -143,9 +157,10 @@ class live_view {
 
 int run_top(const invocation& call) {
     top_options options;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 1, true);
+    const auto queues = parse_queues(call, table_of(options), options.shared, 0, true);
     if (!queues)
         return to_int(exit_code::ok);
+    require_queue_or_api(*queues, options.reader);
     session run(call, options.shared);
     live_view view(run, options, *queues);
     return run.run(view.watch(), [&] { view.stop(); });

@@ -40,10 +40,10 @@ command_table table_of(wait_options& out) {
                         "missed. Start it after your producers have finished.",
                         "If a consumer does not answer the roll call, or the broker becomes "
                         "unreachable, it cannot know. It then says so, and keeps waiting.",
-                        "AMQP cannot list queues. If a worker has ended before this command "
-                        "starts, its leases are not seen, and you must repeat its --failed-queue, "
-                        "and its --retry unless the delays are round numbers."},
-        .common_options = {"--timeout", "--retry", "--url"},
+                        "If a worker has ended before this command starts, repeat its "
+                        "--failed-queue. Without --api-url, its leases are not seen, and you must "
+                        "repeat its --retry unless the delays are round numbers."},
+        .common_options = {"--timeout", "--retry", "--url", "--api-url"},
         .statuses =
             with_usual_statuses({{"0", "The work is done."},
                                  {"1", "The work is done, but a failed queue is not empty."},
@@ -56,6 +56,7 @@ command_table table_of(wait_options& out) {
               "name."}},
             out.reader),
         out.shared);
+    management::add_api_option(table, out.reader.api_url);
     table.homonym = "--timeout";
     return table;
 }
@@ -129,7 +130,6 @@ class waiter {
         });
     }
 
-    /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
     asio::awaitable<void> sample() {
         try {
             auto found = co_await reader_.read(names_, completion_.next_rigor());
@@ -139,15 +139,21 @@ class waiter {
             completion_.add(queues_);
             await_hidden_tasks();
             show();
-        } catch (const error& fault) {
-            if (is_stopped_)
-                co_return;
-            if (queues_.empty())
+        } catch (const management::api_error& fault) {
+            if (!outlasts(fault.reason()))
                 throw;
-            completion_.reset();
-            session_.log().warning_once(advise(fault, session_.context({})).problem +
-                                        "; still waiting");
+        } catch (const error& fault) {
+            if (!outlasts(advise(fault, session_.context({}))))
+                throw;
         }
+    }
+
+    /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
+    bool outlasts(const advice& outage) {
+        completion_.reset();
+        if (!is_stopped_ && !queues_.empty())
+            session_.log().warning_once(outage.problem + "; still waiting");
+        return is_stopped_ || !queues_.empty();
     }
 
     void await_hidden_tasks() {

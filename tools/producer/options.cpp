@@ -3,6 +3,7 @@
 #include <broker/work_queue_name.hpp>
 #include <cli/takes.hpp>
 #include <input/task_times.hpp>
+#include <management/api_url.hpp>
 #include <producer/help_text.hpp>
 #include <producer/input_options.hpp>
 #include <task_format/format.hpp>
@@ -130,6 +131,7 @@ command_table table_of(producer_options& out, raw_options& raw) {
         .section = "producer",
         .operands = "a QUEUE or BODY"};
     add_shared_options(table, out.shared, {.reconnect = reconnect_default});
+    management::add_api_option(table, out.api_url);
     return table;
 }
 

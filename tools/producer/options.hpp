@@ -55,6 +55,7 @@ struct producer_options {
     std::optional<std::chrono::milliseconds> wait_timeout;
     /// Longer than the broker's default consumer timeout, after which a fetched task comes back.
     std::chrono::milliseconds wait_grace = std::chrono::minutes{35};
+    std::string api_url;
 };
 
 inline task_start start_of(const producer_options& options) {

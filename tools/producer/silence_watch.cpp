@@ -50,6 +50,7 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
       replies_(replies),
       on_missing_(std::move(on_missing)),
       reader_(pool, {.retries = {},
+                     .api_url = options.api_url,
                      .counts_leftovers = true,
                      .follows_workers = true,
                      .after_roll_call = [this](auto& queue) { return drop_foreign_tasks(queue); }}),
@@ -115,6 +116,10 @@ asio::awaitable<void> silence_watch::check() {
     try {
         if (!options_.exchange)
             found = co_await sample();
+    } catch (const management::api_error& fault) {
+        detector_.reset();
+        const advice& why = fault.reason();
+        found.reason = why.problem + (why.remedy.empty() ? "" : "; " + why.remedy);
     } catch (const error& fault) {
         detector_.reset();
         found.reason = advise(fault, make_advice_context({}, to_, options_.queue)).problem;

@@ -18,6 +18,7 @@ namespace {
 constexpr std::chrono::milliseconds recount_pause{20};
 /// The broker logs an error for each check that finds no worker.
 constexpr std::chrono::seconds first_worker_interval{9};
+constexpr std::chrono::seconds listing_interval{5};
 
 error not_found() {
     return error(failure{make_error_code(reply_code::not_found)});
@@ -43,11 +44,16 @@ bool is_vouched_for(const queue_status& of) {
 } // namespace
 
 status_reader::status_reader(connection_pool& pool, reader_options options)
-    : options_(std::move(options)), by_(pool), caller_(pool) {}
+    : options_(std::move(options)), by_(pool), caller_(pool) {
+    if (auto address = management::resolve_api(options_.api_url, pool.broker()))
+        api_.emplace(pool.executor(), *std::move(address));
+}
 
 void status_reader::close() {
     by_.close();
     caller_.close();
+    if (api_)
+        api_->cancel();
 }
 
 asio::awaitable<void> status_reader::rest() {
@@ -62,6 +68,15 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
                                                                rigor how) {
     version_ = co_await by_.version();
+    answers_.clear();
+    const bool reads_all = queues.empty();
+    prefixes_ = reads_all ? std::vector<std::string>(1) : queues;
+    if (how >= rigor::proven || clock::now() >= listing_due_)
+        co_await update_listing();
+    if (reads_all) {
+        how = rigor::light; // a proof could take a message of another application
+        queues = co_await find_all_queues();
+    }
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
     for (std::size_t at = 0; at < queues.size(); ++at) {
@@ -70,12 +85,16 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         all.push_back(&result[at]);
     }
     if (how == rigor::exhaustive)
-        refresh();
+        refusals_.clear();
     co_await find_workers(all, how);
     for (queue_status& each : result) {
         if (std::ranges::any_of(each.workers, &worker_report::is_paused) &&
-            refusals_.suspect(pause_marker_of(each.queue)))
+            each.is_paused != true) {
+            refusals_.suspect(pause_marker_of(each.queue));
             co_await read_pause_of(each);
+        }
+        if (!each.problem && !reads_all)
+            co_await require_listed(each.queue);
         learn_from(each);
         each.is_partial = options_.after_roll_call && !options_.after_roll_call(each);
         if (each.is_partial)
@@ -83,7 +102,9 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
             co_await count_other_tasks(each, how);
     }
-    answers_.clear();
+    if (reads_all) // some may have been deleted since the listing
+        std::erase_if(result,
+                      [](const queue_status& each) { return each.state == queue_state::missing; });
     co_return result;
 }
 
@@ -114,12 +135,48 @@ void status_reader::learn_from(const queue_status& of) {
     known.failed = failed;
 }
 
+// --- the management API
+
+asio::awaitable<void> status_reader::update_listing() {
+    if (!api_)
+        co_return;
+    listing_ = co_await vhost_listing::read(*api_, prefixes_);
+    listing_due_ = clock::now() + listing_interval;
+}
+
+/// Also asks ahead for their counts, if there are many.
+asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
+    constexpr std::size_t many = 20;
+    const std::vector<std::string> result = listing_.work_queues();
+    std::vector<std::string> counted = result;
+    for (const std::string& each : result) {
+        std::ranges::copy(listing_.timer_queues_of(each), std::back_inserter(counted));
+        counted.push_back(failed_queue_for(each));
+    }
+    std::erase_if(counted, [this](const std::string& name) {
+        return listing_.lacks_queue(name) || refusals_.find(name, clock::now()) != nullptr;
+    });
+    if (counted.size() >= many)
+        answers_ = co_await survey_side_by_side(by_, counted, false);
+    co_return result;
+}
+
+/// The listing of another broker would hide all retries of a queue that exists here.
+asio::awaitable<void> status_reader::require_listed(std::string queue) {
+    if (listing_.lacks_queue(queue)) // it may be new
+        co_await update_listing();
+    if (api_ && listing_.lacks_queue(queue))
+        throw api_->other_broker(queue);
+}
+
 // --- the pause and the roll call
 
 asio::awaitable<void> status_reader::read_pause_of(queue_status& of) {
     const std::string marker = pause_marker_of(of.queue);
     std::optional<error> refusal;
-    if (const error* known = refusals_.find(marker, clock::now())) {
+    if (listing_.lacks_exchange(marker) && of.workers.empty()) { // workers have newer facts
+        refusal.emplace(not_found());
+    } else if (const error* known = refusals_.find(marker, clock::now())) {
         refusal.emplace(*known);
     } else {
         try {
@@ -147,6 +204,8 @@ asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> que
     queues = co_await call_roll(queues, how);
     for (const queue_status* each : queues) // a new consumer may be the first worker
         histories_[each->queue].roll_call_due = {};
+    if (!queues.empty())
+        co_await update_listing();
     const auto end = clock::now() + options_.answer_time / 2;
     wake_up pause(co_await asio::this_coro::executor);
     while (!queues.empty() && clock::now() < end) {
@@ -245,6 +304,7 @@ std::set<std::string> status_reader::timer_queues_of(const queue_status& of, boo
     if (guesses)
         std::ranges::copy(round_delays(), std::back_inserter(delays));
     std::set<std::string> result = histories_[of.queue].timer_queues;
+    result.merge(listing_.timer_queues_of(of.queue));
     for (const std::string& name : retry_queues_of(of.queue, delays, version_))
         result.insert(name);
     std::erase_if(result, [&of](const std::string& name) {
@@ -264,7 +324,7 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor h
     history& known = histories_[of.queue];
     known.failed_queues.insert(failed_queue_for(of.queue));
     const bool guesses =
-        options_.tries_round_delays || (how >= rigor::proven && !known.has_guessed);
+        !api_ && (options_.tries_round_delays || (how >= rigor::proven && !known.has_guessed));
     const std::set<std::string> timers = timer_queues_of(of, guesses);
     std::set<std::string> all = known.failed_queues;
     all.insert(timers.begin(), timers.end());
@@ -279,7 +339,7 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor h
     }
     if (of.workers.empty() && (of.ready > 0U || of.waiting > 0U))
         known.has_guessed = false; // a worker can come and go between two reads
-    of.names = known.names;
+    of.names = api_ ? name_source::listing : known.names;
 }
 
 asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
@@ -358,6 +418,8 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
 }
 
 bool status_reader::is_known_as_missing(const std::string& name) const {
+    if (listing_.lacks_queue(name) && !histories_.contains(name)) // AMQP decides on work queues
+        return true;
     const error* const known = refusals_.find(name, clock::now());
     return known != nullptr && known->code() == reply_code::not_found;
 }

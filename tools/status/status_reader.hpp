@@ -4,6 +4,7 @@
 #include <status/queue_status.hpp>
 #include <status/refusal_cache.hpp>
 #include <status/roll_caller.hpp>
+#include <status/vhost_listing.hpp>
 #include <task_format/retry_delays.hpp>
 
 #include <chrono>
@@ -19,6 +20,7 @@ struct reader_options {
     retry_delays retries;                         // besides those that the workers report
     std::string failed_queue = {};                // "": QUEUE.failed
     std::chrono::milliseconds answer_time{1'000}; // of the workers
+    std::string api_url = {};                     // with it, no names are guessed
     bool counts_leftovers = false;                // the failed and retry queues of a missing queue
     bool follows_workers = false;                 // also counts the failed queues that they report
     bool tries_round_delays = false;              // whatever the rigor
@@ -32,15 +34,20 @@ struct reader_options {
 /// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
 class status_reader {
   public:
+    /// *Errors*: throws usage_error if the URL of the API is invalid.
     status_reader(connection_pool& pool, reader_options options);
 
-    /// *Errors*: throws taskwire::error if the broker cannot be reached.
+    /// Without `queues`, it reads all that the API lists, with light rigor.
+    /// *Errors*: throws taskwire::error if the broker cannot be reached, and management::api_error.
     asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
                                                     rigor how = rigor::usual);
     /// Returns those of `queues` that may exist.
     asio::awaitable<std::set<std::string>> drop_missing(std::set<std::string> queues);
     /// Forgets which queues and markers were missing.
-    void refresh() { refusals_.clear(); }
+    void refresh() {
+        refusals_.clear();
+        listing_due_ = {};
+    }
     bool was_blocked() const { return caller_.was_blocked(); }
     /// Closes its connections until the next read.
     asio::awaitable<void> rest();
@@ -48,6 +55,8 @@ class status_reader {
     void close();
 
     control_channel& connection() { return by_; }
+    /// Null without --api-url.
+    management::api* api() { return api_ ? &*api_ : nullptr; }
     std::string failed_queue_for(const std::string& queue) const;
 
   private:
@@ -66,6 +75,9 @@ class status_reader {
         bool has_guessed = false;
     };
 
+    asio::awaitable<void> update_listing();
+    asio::awaitable<std::vector<std::string>> find_all_queues();
+    asio::awaitable<void> require_listed(std::string queue);
     asio::awaitable<void> read_pause_of(queue_status& of);
     asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor how);
     asio::awaitable<std::vector<queue_status*>> call_roll(std::vector<queue_status*> queues,
@@ -94,6 +106,11 @@ class status_reader {
     std::set<std::string> seen_queues_;
     queue_answers answers_; // of ask_ahead()
     broker_version version_;
+
+    std::optional<management::api> api_;
+    std::vector<std::string> prefixes_; // of the names to list
+    vhost_listing listing_;
+    clock::time_point listing_due_;
 };
 
 } // namespace taskwire::tools::status
