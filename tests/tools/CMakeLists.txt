@@ -113,7 +113,7 @@ add_worker_tests(default SUITES commands output service)
 add_worker_tests(default EVERY_VERSION SUITES ending failed faults limits move retry)
 add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
-add_worker_tests(extra SUITES health log slow_disk stop_matrix)
+add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay lost_results policies result_faults rights scheduling shared_limits
         side_jobs status steering topology)

@@ -13,29 +13,22 @@ using std::chrono::minutes;
 /// An empty queue without workers, from which two results are awaited.
 struct silent_queue {
     loss_detector::time_point now;
-    loss_detector detector{now};
-    loss_detector::sample seen{.queue = {.queue = "q",
-                                         .ready = 0,
-                                         .waiting = 0,
-                                         .failed = 0,
-                                         .consumers = 0,
-                                         .silent_workers = 0},
-                               .awaited = 2};
-    loss_detector::verdict last;
+    loss_detector detector{minutes{35}};
+    status::queue_status queue{
+        .queue = "q", .ready = 0, .waiting = 0, .failed = 0, .consumers = 0, .silent_workers = 0};
 
     bool is_lost_after(minutes time) {
+        using kind = loss_detector::verdict::kind;
         now += time;
-        last = detector.add(seen, now);
-        for (int left = 2; left > 0 && last.state == loss_detector::verdict::kind::checking; --left)
-            last = detector.add(seen, now);
-        return last.state == loss_detector::verdict::kind::lost;
-    }
-
-    void check_patience(minutes time) {
-        CHECK_FALSE(is_lost_after({}));
-        CHECK(last.reason.starts_with("no task is visible"));
-        CHECK_FALSE(is_lost_after(time - minutes{1}));
-        CHECK(is_lost_after(minutes{1}));
+        kind state = kind::checking;
+        status::rigor last = status::rigor::light;
+        for (int left = 4; left > 0 && state == kind::checking; --left) {
+            last = detector.next_rigor();
+            state = detector.add(queue, 2, now).state;
+        }
+        CHECK(state != kind::checking);
+        CHECK((state != kind::lost || last == status::rigor::exhaustive));
+        return state == kind::lost;
     }
 };
 
@@ -43,58 +36,72 @@ struct silent_queue {
 
 TEST_CASE_FIXTURE(silent_queue, "a task that may be somewhere is never lost") {
     SUBCASE("waiting") {
-        seen.queue.waiting = 1;
+        queue.waiting = 1;
     }
     SUBCASE("with a foreign consumer") {
-        seen.queue.consumers = 1;
+        queue.consumers = 1;
     }
     SUBCASE("leased by a worker without the roll call") {
-        seen.queue.consumers = 1;
-        CHECK_FALSE(is_lost_after(minutes{24}));
-        seen.queue.consumers = 0;
+        queue.consumers = 1;
+        CHECK_FALSE(is_lost_after({}));
+        queue.consumers = 0;
     }
     SUBCASE("with a silent worker") {
-        seen.queue.silent_workers = 1;
+        queue.silent_workers = 1;
     }
     SUBCASE("running, although the queue was deleted") {
-        seen.queue.state = status::queue_state::missing;
-        seen.queue.workers = {{.id = "w", .running = 1}};
+        queue.state = status::queue_state::missing;
+        queue.workers = {{.id = "w", .running = 1}};
     }
     CHECK_FALSE(is_lost_after({}));
     CHECK_FALSE(is_lost_after(minutes{1'000}));
 }
 
-TEST_CASE_FIXTURE(silent_queue, "a task that may be hidden gets the time to come back") {
-    SUBCASE("a retry, whose time starts again when the queue may have been full again") {
-        seen.queue.retry_queues["q.retry.1000"] = 0;
+TEST_CASE_FIXTURE(silent_queue, "without evidence, a missing task gets the whole grace time") {
+    detector.set_baseline("q.failed", 5);
+    SUBCASE("again after the queue had a task") {
         CHECK_FALSE(is_lost_after({}));
-        seen.queue.ready = 1;
-        CHECK_FALSE(is_lost_after(minutes{3}));
-        seen.queue.ready = 0;
-        check_patience(minutes{4});
+        queue.ready = 1;
+        CHECK_FALSE(is_lost_after(minutes{30}));
+        queue.ready = 0;
     }
-    SUBCASE("a lease in a long run") {
-        now += minutes{24};
-        check_patience(minutes{11});
+    SUBCASE("if too few tasks have failed") {
+        queue.failed_queues["q.failed"] = 6;
     }
-    SUBCASE("fetched from a classic queue, beside a worker that answers") {
-        seen.queue.workers = {{.id = "w"}};
-        seen.may_be_classic = true;
-        check_patience(minutes{31});
+    SUBCASE("if a failure has given a result") {
+        detector.on_failed_result();
+        queue.failed_queues["q.failed"] = 7;
     }
+    SUBCASE("if the failures have explained earlier tasks") {
+        queue.failed_queues["q.failed"] = 7;
+        CHECK(is_lost_after({}));
+        detector.reset();
+    }
+    SUBCASE("if the earlier length of a failed queue is unknown") {
+        queue.failed_queues["dead"] = 9;
+    }
+    SUBCASE("after a foreign consumer, if all leases are known") {
+        queue.names = status::name_source::listing;
+        queue.consumers = 1;
+        CHECK_FALSE(is_lost_after({}));
+        queue.consumers = 0;
+    }
+    CHECK_FALSE(is_lost_after({}));
+    CHECK(detector.next_rigor() == status::rigor::light);
+    CHECK_FALSE(is_lost_after(minutes{34}));
+    CHECK(is_lost_after(minutes{1}));
 }
 
-TEST_CASE_FIXTURE(silent_queue, "a worker may have left a lease, unless it has replied") {
-    seen.queue.workers = {{.id = "w", .running = 1}};
+TEST_CASE_FIXTURE(silent_queue, "evidence ends the grace time") {
+    detector.set_baseline("q.failed", 5);
     CHECK_FALSE(is_lost_after({}));
-    seen.queue.workers.clear();
-    SUBCASE("no reply") {
-        check_patience(minutes{11});
+    SUBCASE("the queue was deleted") {
+        queue.state = status::queue_state::missing;
     }
-    SUBCASE("a reply") {
-        detector.on_reply();
-        CHECK(is_lost_after({}));
+    SUBCASE("the failed queue has grown") {
+        queue.failed_queues["q.failed"] = 7;
     }
+    CHECK(is_lost_after({}));
 }
 
 } // namespace taskwire::tools::producer

@@ -19,7 +19,7 @@ class Lost(QuorumCase):
     def test_expired_tasks_are_named_and_saved(self):
         _, err = self.wait("--ttl", "1ms", "--rejects", self.home / "left", input="a\nb\n", expect=75)
         self.assertIn("without a result: task 1 (line 1), task 2 (line 2)", err)
-        self.assertIn(f"'{self.failed}' holds 2 tasks", err)
+        self.assertIn("the failed queue has grown", err)
         self.assertEqual((self.home / "left").read_text(), "a\nb\n")
 
     def test_a_deleted_queue_ends_the_wait(self):
@@ -33,7 +33,7 @@ class Lost(QuorumCase):
         self.publish(b"other")
         self.start("--reply", self.queue, "--shell", f"{gate.shell()}; cat")
         gate.await_begun()
-        producer, _ = self.start_producer("--keep-order", stdin=subprocess.PIPE)
+        producer, _ = self.start_producer("--keep-order", "--wait-grace", "1s", stdin=subprocess.PIPE)
         producer.stdin.write(b"purged\n")
         self.until_count(1)
         self.channel.queue_purge(self.queue)
@@ -45,7 +45,7 @@ class Lost(QuorumCase):
     def test_a_worker_without_reply_ends_the_wait_within_three_connections(self):
         self.broker = self.add_user('<<"max-connections">> => 3', ".*")
         self.start(self.queue, "true")
-        self.assertIn("the workers may lack --reply", self.wait("a", expect=75)[1])
+        self.assertIn("lacks --reply", self.wait("--wait-grace", "1s", "a", expect=75)[1])
 
 
 class NotLost(QuorumCase):
@@ -67,9 +67,30 @@ class NotLost(QuorumCase):
         producer, _ = self.start_producer("a")
         worker_support.until(lambda: self.exists(self.rung(*self.rungs_ms)), "the retry queue")
         worker.terminate()
-        self.hear(producer, STILL_PENDING)
+        self.hear(producer, "waiting another 35m")
         self.until_count(1, self.rung(*self.rungs_ms))
         self.answer(producer, self.take(self.rung(*self.rungs_ms))[1])
+
+    def test_a_moved_task_is_awaited_despite_an_earlier_failure(self):
+        self.taskwire("producer", self.failed, "earlier")
+        spare = self.other_queue("spare")
+        producer, _ = self.start_producer("a")
+        self.until_count(1)
+        self.taskwire("move", self.queue, spare)
+        self.assertIn("task 1", self.hear(producer, "missing from"))
+        self.answer(producer, self.take(spare)[1])
+
+    def test_a_pause_is_reported(self):
+        self.taskwire("pause", self.queue)
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+        self.start("--reply", self.queue, "cat")
+        self.hear(self.start_producer("a")[0], f"'{self.queue}' is paused")
+
+    def test_a_worker_without_reply_is_reported_beside_a_delayed_task(self):
+        self.rungs_ms = (3_600_000,)
+        self.produce("--delay", "1h", "other")
+        self.start(self.queue, "true")
+        self.hear(self.start_producer("a")[0], "lacks --reply")
 
     def test_a_foreign_consumer_is_awaited(self):
         producer, _ = self.start_producer("a")
@@ -83,7 +104,7 @@ class NotLost(QuorumCase):
         producer, _ = self.start_producer("a")
         self.until_count(1)
         _, task, _ = self.channel.basic_get(self.queue)
-        self.hear(producer, "a classic queue hides a task")
+        self.hear(producer, "missing from")
         self.answer(producer, task)
 
 

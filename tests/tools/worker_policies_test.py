@@ -42,11 +42,10 @@ PLACES = {"work": "$", "retry": r"\.retry", "failed": r"\.failed$", "lease": r"\
 RUNG_MS = 8000  # only where a queue expires: the broker looks every five seconds
 LOSSES = {  # what cannot be prevented, and what is said then
     ("expires", "retry"): "by a policy with 'expires'",
-    ("expires", "failed"): "has lost failed tasks",
     ("expires", "operator"): "by a policy with 'expires'",
-    ("overflow", "failed"): "has lost failed tasks",
-    ("overflow", "retry"): "have left '.*' before their time",
 }
+# A worker cannot tell these losses from a purge or a move. `topology --api-url` reports their policies.
+LEFT_TO_THE_AUDIT = {("expires", "failed"), ("overflow", "failed"), ("overflow", "retry")}
 
 
 def definitions():
@@ -177,7 +176,7 @@ class Policies(WorkerCase):
     def test_no_task_is_lost_without_a_word(self):
         needs_lease = self.version < (4, 3)  # later ones wait for long tasks
         scenarios = [Scenario(key, place) for key in KEYS for place in PLACES
-                     if place != "lease" or needs_lease]
+                     if (place != "lease" or needs_lease) and (key, place) not in LEFT_TO_THE_AUDIT]
         scenarios += [Scenario(key, "operator") for key in OPERATORS_KEYS]
         scenarios.sort(key=lambda each: each.key != "expires")  # the slow ones first
         with concurrent.futures.ThreadPoolExecutor(12) as pool:

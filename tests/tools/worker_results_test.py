@@ -118,7 +118,7 @@ class Wait(ResultCase):
 
     def test_a_worker_without_reply_is_suspected(self):
         worker = self.start(self.queue, "true")
-        self.hear(self.start_producer("a")[0], "the workers may lack --reply")
+        self.hear(self.start_producer("a")[0], f"{worker.pid} lacks --reply")
         self.hear(worker, "this worker lacks --reply")
 
 

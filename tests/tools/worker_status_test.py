@@ -92,6 +92,14 @@ class Status(AdminCase):
         self.until_status(workers=1)
         self.assertEqual([self.status("--within", "20s")["other_consumers"] for _ in range(20)], [0] * 20)
 
+    def test_without_a_worker_waiting_is_a_lower_bound(self):
+        self.produce("--delay", "1h", "later")
+        self.assertRegex(self.taskwire("status", self.queue)[0], r"(?s) 0 +1\+ +0 .*retry delays were not checked")
+        self.assertEqual(self.status()["waiting"], 1)
+        self.start(self.queue, "true")
+        self.until_status(workers=1)
+        self.assertNotRegex(self.taskwire("status", "--within", "20s", self.queue)[0], r"\+|not checked")
+
     def test_top_asks_once_for_what_is_missing(self):
         def errors():
             end = uuid.uuid4().hex
@@ -101,7 +109,7 @@ class Status(AdminCase):
 
         log = pathlib.Path(worker_support.BROKER_DIR, "node.log")
         self.declare()
-        self.taskwire("top", "-n", "7", self.queue)
+        self.taskwire("top", "-n", "7", "-d", "100ms", self.queue)
         self.assertEqual(set(collections.Counter(errors()).values()), {1})
 
     def test_top_notices_a_first_worker_and_what_it_creates(self):
@@ -111,7 +119,7 @@ class Status(AdminCase):
         self.given(b"1", b"65")
         top = subprocess.Popen(self.program("top", "-d", "100ms", self.queue), stdout=subprocess.PIPE, text=True)
         self.addCleanup(self.end, top)
-        until_printed("waiting 0, failed 0, workers 0")
+        until_printed("waiting 0+, failed 0, workers 0")
         self.start("--retry", "1h", self.queue, "--shell", "exit $(cat)")
         until_printed("waiting 1, failed 1, workers 1")
         self.taskwire("pause", self.queue)

@@ -5,7 +5,9 @@ Usage: worker_steering_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import json
 import os
+import pathlib
 import pty
+import re
 import subprocess
 
 import worker_support
@@ -320,12 +322,26 @@ class Wait(AdminCase):
         self.hear(self.start("--retry", "none", self.queue, "false"), "moved to")
         self.taskwire("wait", "--timeout", "20s", self.queue, expect=1)
 
+    def test_three_connections_are_enough_for_it_and_two_workers(self):
+        self.produce()
+        self.broker = self.add_user('<<"max-connections">> => 3', ".*")
+        for _ in range(2):
+            self.hear(self.start("-v", self.queue, "true"), "working on")
+        self.taskwire("wait", self.queue)
+
+    def test_it_says_why_no_task_starts(self):
+        self.produce("task")
+        self.hear(self.start_waiting(), "no worker is taking tasks")
+        self.taskwire("pause", self.queue)
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+        self.hear(self.start_waiting(), "is paused")
+
     def test_a_consumer_that_does_not_answer_keeps_it_waiting(self):
         self.produce()
         foreign = self.connection.channel()
         foreign.basic_consume(self.queue, lambda *_: None)
         waiting = self.start_waiting()
-        self.hear(waiting, "1 consumer did not answer")
+        self.assertIn("--must-exist", self.hear(waiting, "1 consumer did not answer"))
         self.assertRaises(subprocess.TimeoutExpired, waiting.wait, 1.5)
         foreign.close()
         self.finish(waiting, 0)
@@ -353,6 +369,27 @@ class Delete(AdminCase):
         self.assertIn("1 ready, 2 waiting and 0 failed", self.taskwire("delete", "-y", self.queue)[1])
         self.assertNotIn(self.queue, self.rabbitmqctl("list_queues", "name") + self.rabbitmqctl("list_exchanges"))
         self.taskwire("delete", "-y", self.queue, expect=78)
+
+    def test_it_finds_each_round_delay_of_the_manual(self):
+        manual = (pathlib.Path(__file__).parents[2] / "tools/docs/operating.md").read_text(encoding="utf-8")
+        delays = [int(count) * unit_ms for unit, unit_ms in (("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000))
+                  for count in re.search(rf"`{unit}`.*\| ([\d, ]+) \|", manual)[1].split(",")]
+        self.declare()
+        for each in delays:
+            self.channel.queue_declare(self.rung(each), durable=True)
+        self.taskwire("delete", "-y", self.queue)
+        self.assertEqual([each for each in delays if self.exists(self.rung(each))], [])
+
+    def test_one_connection_and_four_channels_are_enough_to_find_all_queues(self):
+        self.produce("task")
+        self.work("--once", "--retry", "40m", self.queue, "false")
+        self.broker = self.add_user('<<"max-connections">> => 1, <<"max-channels">> => 4', ".*")
+        self.assertEqual(self.status("--retry", "40m")["waiting"], 1)
+        self.assertIn("1 waiting", self.taskwire("purge", "--waiting", "-y", self.queue)[1])
+        self.taskwire("wait", self.queue)
+        self.work("--exit-when-empty", self.queue, "true")
+        self.taskwire("delete", "-y", self.queue)
+        self.assertFalse(self.exists(self.rung(40 * 60_000)))
 
     def test_it_deletes_the_leftovers_of_a_queue_but_no_shared_failed_queue(self):
         shared = self.queue + "-shared"
