@@ -53,7 +53,7 @@ class Listing(ApiCase):
         self.assertTrue(done.exists())
 
     def test_wait_outlasts_the_retry_of_a_worker_that_has_left(self):
-        delay_s = 77 if IS_LONG else 3.3
+        delay_s = 77 if IS_LONG else 7
         self.leave_retry(f"{delay_s}s")
         self.assert_wait_outlasts_the_task(delay_s)
 

@@ -32,7 +32,7 @@ command_table table_of(status_options& out) {
              "Without a worker or --api-url, WAITING is a lower bound: it covers only the default "
              "retry delays and --retry."},
         .common_options = {"--json", "--within", "--failed-queue", "--url", "--api-url"},
-        .statuses = with_usual_statuses({{"0", "All queues are available."}})};
+        .statuses = with_usual_statuses({{"0", "All named queues are available."}})};
     command_table table = make_table("status", std::move(help),
                                      with_reader_options({{"--json", takes::nothing(out.is_json),
                                                            "Print one JSON object per queue"}},
@@ -44,7 +44,7 @@ command_table table_of(status_options& out) {
 
 asio::awaitable<int> show_status(session& run, status::status_reader& reader,
                                  std::vector<std::string> names, bool is_json) {
-    const std::vector<status::queue_status> queues = co_await reader.read(std::move(names));
+    const std::vector<status::queue_status> queues = co_await reader.read(names);
     std::string text = is_json ? "" : status::render_text(queues);
     for (const status::queue_status& each : queues) {
         if (!is_json)
@@ -53,7 +53,9 @@ asio::awaitable<int> show_status(session& run, status::status_reader& reader,
         for (const std::string& note : each.notes)
             run.log().warning(note);
     }
-    co_return print(text) ? run.report_problems(queues) : exit_by_signal(SIGPIPE);
+    if (!print(text))
+        co_return exit_by_signal(SIGPIPE);
+    co_return names.empty() ? to_int(exit_code::ok) : run.report_problems(queues);
 }
 
 } // namespace

@@ -105,8 +105,10 @@ class waiter {
             if (!is_stopped_)
                 co_await next_sample_.wait_for(sample_pause);
         }
+        const std::string silence =
+            reader_.api() ? "the broker or its management API has not answered yet" : "";
         const advice late{"--timeout has passed, so the outcome is unknown",
-                          queues_.empty() ? "" : "last seen: " + describe_progress(queues_),
+                          queues_.empty() ? silence : "last seen: " + describe_progress(queues_),
                           exit_code::temporary};
         co_return session_.fail(late);
     }

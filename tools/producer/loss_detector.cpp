@@ -5,6 +5,17 @@
 
 namespace taskwire::tools::producer {
 
+namespace {
+
+std::string likely_cause(const status::queue_status& queue) {
+    if (std::ranges::any_of(queue.workers, [](const auto& each) { return each.replies == false; }))
+        return "a worker without --reply has probably run them";
+    return std::string("the workers may lack --reply, or the tasks were moved or purged") +
+           (queue.is_complete() ? "" : ", or wait for an unusual retry delay");
+}
+
+} // namespace
+
 loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint64_t awaited,
                                           time_point now) {
     using kind = verdict::kind;
@@ -44,9 +55,7 @@ loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint6
     if (may_be_leased)
         return {kind::unknown,
                 "a worker that does not answer the roll call may have leased a task"};
-    return {is_over ? kind::lost : kind::missing,
-            "the tasks may have been moved or purged, or wait for an unusual retry delay; or the "
-            "workers may lack --reply"};
+    return {is_over ? kind::lost : kind::missing, likely_cause(queue)};
 }
 
 void loss_detector::reset() {

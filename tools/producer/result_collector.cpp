@@ -89,10 +89,12 @@ void result_collector::on_missing(const std::string& likely_cause, bool is_lost)
     });
     if (ledger_.awaited_count() > labels.size())
         labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
-    if (!is_lost)
-        return log_.warning_once(fmt::format(
-            "missing from '{}': {}; {}; waiting another {} (--wait-grace)", options_.queue,
-            fmt::join(labels, ", "), likely_cause, spell_duration(options_.wait_grace)));
+    if (!is_lost) // not again after each result of a batch that was moved
+        return log_.warning_once(
+            fmt::format("missing {}", lost_count_),
+            fmt::format("missing from '{}': {}; {}; waiting another {} (--wait-grace)",
+                        options_.queue, fmt::join(labels, ", "), likely_cause,
+                        spell_duration(options_.wait_grace)));
     log_.error(
         fmt::format("gone from '{}' without a result: {}", options_.queue, fmt::join(labels, ", ")),
         likely_cause);

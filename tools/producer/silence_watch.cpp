@@ -58,7 +58,8 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
 
 asio::awaitable<void> silence_watch::read_baseline() {
     const std::string name = failed_queue_of(options_.queue);
-    if (options_.exchange || refusal_may_overflow(name, to_))
+    constexpr std::size_t refusal_size_max = 160; // without the names
+    if (options_.exchange || refusal_may_overflow(name, to_, refusal_size_max))
         co_return;
     try {
         const auto length = co_await count_ready(replies_.connection(), name);
@@ -178,7 +179,7 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
 
 void silence_watch::explain_silence(const status::queue_status& queue) {
     if (const std::string why = status::why_stalled(queue); !why.empty())
-        log_.warning_once(why);
+        log_.warning_once(why + (queue.is_paused == true ? "" : " with --reply"));
     for (const worker_report& each : queue.workers)
         if (each.replies == false)
             log_.warning_once("--reply",

@@ -311,8 +311,8 @@ std::set<std::string> status_reader::timer_queues_of(const queue_status& of, boo
         const auto is_renewing = [&name](const worker_report& each) {
             return each.running > 0 && std::ranges::count(each.lease_queues, name) > 0;
         };
-        return is_lease_of(of.queue, name) &&
-               (count_unexplained(of) > 0 || std::ranges::any_of(of.workers, is_renewing));
+        return is_lease_of(of.queue, name) && (!of.silent_workers || count_unexplained(of) > 0 ||
+                                               std::ranges::any_of(of.workers, is_renewing));
     });
     return result;
 }

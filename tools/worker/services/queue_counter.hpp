@@ -23,6 +23,8 @@ class queue_counter {
     /// False if read() may have to wait for an alarm or for a copy.
     bool has_own_channel() const { return channel_ && !channel_.reason(); }
 
+    /// True if survey() is put off while tasks run.
+    bool lacks_connection() const { return over_.is_sharing(purpose::control); }
     /// See tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
     asio::awaitable<queue_answers> survey_side_by_side(const std::vector<std::string>& queues) {

@@ -74,7 +74,7 @@ void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds 
 asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
     const queue_answer answer = co_await counter_.survey(which.name);
     if (const auto* none = std::get_if<no_count>(&answer)) {
-        if (++which.failure_count == 2) {
+        if (++which.failure_count == 2 && !counter_.lacks_connection()) {
             log_.warning(fmt::format("cannot check whether tasks are waiting in '{}': {}",
                                      which.name, none->why));
         }
@@ -141,7 +141,8 @@ asio::awaitable<bool> retry_monitor::are_empty() {
         if (!is_missing_in(found, name))
             entry_for(name);
     has_searched_ = true;
-    co_return co_await are_known_queues_empty();
+    const bool are_all_empty = co_await are_known_queues_empty();
+    co_return are_all_empty;
 }
 
 asio::awaitable<bool> retry_monitor::are_known_queues_empty() {
