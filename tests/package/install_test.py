@@ -16,7 +16,7 @@ class Install(PackageCase):
         prefix = self.install("tools")
         self.assertEqual(sorted(os.listdir(prefix)), ["bin", "lib", "share"])
         self.assertTrue(os.access(prefix / "lib/systemd/system-generators/taskwire-generator", os.X_OK))
-        self.assertNotIn("libfmt", run("ldd", prefix / "bin/taskwire-worker"))
+        self.assertNotRegex(run("ldd", prefix / "bin/taskwire-worker"), "libfmt|libhttp_parser")
         self.assertNotRegex(run("ldd", prefix / "bin/taskwire-producer"), r"libstdc|libm\.")  # slow to load
         self.assertRegex(run("man", "-M", prefix / "share/man", "-aw", "taskwire"), r"taskwire\.1\n.*taskwire\.7")
         self.assertEqual(os.readlink(prefix / "bin/taskwire-worker"), "taskwire")

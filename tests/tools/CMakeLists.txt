@@ -51,7 +51,9 @@ taskwire_add_room_test(worker
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
     verdict_test.cpp worker_options_test.cpp)
-taskwire_add_room_test(topology topology_command_test.cpp)
+taskwire_add_room_test(topology api_url_test.cpp policy_audit_test.cpp topology_command_test.cpp)
+target_compile_definitions(tools_topology_test PRIVATE
+    TASKWIRE_POLICY_PAGE="${PROJECT_SOURCE_DIR}/tools/docs/hosted-brokers.md")
 taskwire_add_room_test(schedule
     crontab_test.cpp planner_test.cpp ../simulation/schedulers_test.cpp)
 taskwire_add_room_test(failed
@@ -123,6 +125,13 @@ taskwire_add_test(tools.tls default BROKER
     PROPERTIES RESOURCE_LOCK taskwire_client)
 taskwire_add_test(tools.bench-broker extra BROKER
     COMMAND ${python} ${here}/bench_broker_test.py ${bench} ${broker_sh})
+
+# These need the management plugin.
+taskwire_add_test(tools.worker-audit extra OWN_BROKER EVERY_VERSION
+    COMMAND ${python} ${here}/worker_audit_test.py ${producer} ${worker} ${broker_sh})
+taskwire_add_test(tools.worker-http extra OWN_BROKER CERTIFICATES
+    COMMAND ${python} ${here}/worker_http_test.py ${producer} ${worker} ${broker_sh}
+        ${certificates_dir})
 
 # These stop, suspend and kill their brokers.
 taskwire_add_test(tools.producer-faults extra OWN_BROKER EVERY_VERSION

@@ -16,9 +16,12 @@ std::string quoted_for_pattern(std::string_view text) {
     return result;
 }
 
+std::string work_queue_pattern(const std::string& queue) {
+    return "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease|reply|schedule|shared-)))";
+}
+
 std::string safe_policy(const std::string& queue, const std::string& vhost) {
-    const std::string pattern =
-        "^" + quoted_for_pattern(queue) + R"(($|\.(failed|retry|lease|reply|schedule|shared-)))";
+    const std::string pattern = work_queue_pattern(queue);
     return fmt::format("rabbitmqctl set_policy {} --priority 100 --apply-to queues {}",
                        vhost_option(vhost),
                        shell_operands({queue, pattern, R"({"overflow":"reject-publish"})"}));

@@ -60,7 +60,10 @@ api_error status_error(const api_address& address, const http_response& response
         return error_at(address, fmt::format("redirects are not followed ({})", status),
                         "give the final URL in --api-url; it may need https://",
                         exit_code::configuration);
-    return error_at(address, status, check_url, exit_code::unavailable);
+    if (response.status / 100 == 5 || response.status == HTTP_STATUS_TOO_MANY_REQUESTS)
+        return error_at(address, status, "try again, or see the broker's log",
+                        exit_code::unavailable);
+    return error_at(address, status, check_url, exit_code::configuration);
 }
 
 /// Copying and printing a JSON value are recursive.

@@ -80,6 +80,29 @@ queue_settings merge_settings(const queue_info& queue, std::initializer_list<con
     return result;
 }
 
+std::optional<std::regex> compile_pattern(const std::string& pattern) {
+    // What std::regex accepts, but reads differently from PCRE: most escaped letters, possessive
+    // quantifiers, a class that starts with ']', and '^' in a lookahead that is not at the start.
+    static const std::regex differences(
+        R"(\\(?![dDsSwW])[A-Za-z0-9]|[*+?}]\+|\[\^?\]|[^^]\(\?[=!](\^|.*[^\[]\^))");
+    constexpr std::size_t pattern_size_max = 2'000; // std::regex is recursive
+#if defined(__GLIBCXX__)
+    constexpr auto syntax =
+        std::regex::nosubs | std::regex_constants::__polynomial; // no backtracking
+#else
+    constexpr auto syntax = std::regex::nosubs;
+#endif
+    try {
+        if (pattern.size() > pattern_size_max || std::regex_search(pattern, differences))
+            return std::nullopt;
+        if (pattern.starts_with("(?i)"))
+            return std::regex(pattern.substr(4), syntax | std::regex::icase);
+        return std::regex(pattern, syntax);
+    } catch (const std::regex_error&) {
+        return std::nullopt;
+    }
+}
+
 } // namespace
 
 bool queue_settings::has(const std::string& key, const std::string& value) const {
@@ -93,26 +116,11 @@ bool queue_settings::rejects_when_full() const {
 }
 
 std::optional<bool> pattern_matches(const std::string& pattern, const std::string& name) {
-    // What std::regex accepts, but reads differently from PCRE: most escaped letters, possessive
-    // quantifiers, a class that starts with ']', and '^' in a lookahead that is not at the start.
-    static const std::regex differences(
-        R"(\\(?![dDsSwW])[A-Za-z0-9]|[*+?}]\+|\[\^?\]|[^^]\(\?[=!](\^|.*[^\[]\^))");
-    constexpr std::size_t pattern_size_max = 2'000; // std::regex is recursive
-#if defined(__GLIBCXX__)
-    constexpr auto syntax = std::regex::nosubs | std::regex_constants::__polynomial;
-#else
-    constexpr auto syntax = std::regex::nosubs; // libc++ throws if it has to backtrack too much
-#endif
-    try {
-        if (pattern.size() > pattern_size_max || std::regex_search(pattern, differences))
-            return std::nullopt;
-        if (pattern.starts_with("(?i)"))
-            return std::regex_search(name,
-                                     std::regex(pattern.substr(4), syntax | std::regex::icase));
-        return std::regex_search(name, std::regex(pattern, syntax));
-    } catch (const std::regex_error&) {
-        return std::nullopt;
-    }
+    thread_local std::map<std::string, std::optional<std::regex>> compiled;
+    if (!compiled.contains(pattern))
+        compiled[pattern] = compile_pattern(pattern);
+    const std::optional<std::regex>& expression = compiled[pattern];
+    return expression ? std::optional(std::regex_search(name, *expression)) : std::nullopt;
 }
 
 std::vector<queue_settings> possible_settings(const queue_info& queue, const policy_set& all) {

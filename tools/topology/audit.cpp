@@ -20,6 +20,10 @@ namespace taskwire::tools::topology {
 
 namespace {
 
+constexpr const char* state_missing = "missing; it is created when it is needed";
+constexpr const char* state_planned = "as planned";
+constexpr const char* state_former = "as earlier releases planned it";
+
 /// The user may not read the queue, so its zero is no proof.
 std::string doubt(const std::string& queue) {
     return fmt::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
@@ -54,7 +58,10 @@ audit::audit(asio::io_context& io, const topology_options& options, const connec
       say_(say),
       context_(make_advice_context(say.tool(), to, options.queues.front().work)),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      pool_(strand_, to, options.shared.url_file, say) {}
+      pool_(strand_, to, options.shared.url_file, say) {
+    if (auto address = management::resolve_api(options.api_url, to))
+        api_.emplace(strand_, std::move(*address));
+}
 
 int audit::run() {
     asio::co_spawn(strand_, work(), [this](const std::exception_ptr& fault) {
@@ -70,12 +77,16 @@ asio::awaitable<void> audit::work() {
         co_await inspect();
     } catch (const error& fault) {
         fail(advise(fault, context_));
+    } catch (const management::api_error& fault) {
+        fail(fault.reason());
     }
     pool_.close();
 }
 
 asio::awaitable<void> audit::inspect() {
     client_ = co_await pool_.open_main();
+    if (api_ && (options_.what == action::compare || options_.what == action::prune))
+        co_await list_queues(*api_);
     if (options_.what == action::prune) {
         for (const work_queue_names& each : options_.queues)
             co_await prune(each.work);
@@ -146,23 +157,81 @@ asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {
     for (const planned_queue& each : planned)
         width = std::max(width, each.name().size());
     for (const planned_queue& each : planned) {
-        const auto ready = co_await count_ready(client_, each.name());
-        std::string state = "missing; it is created when it is needed";
-        if (ready) {
-            // Declared with the same arguments, a queue stays as it is; with others, too, but the
-            // broker tells the first difference.
-            const std::string difference = co_await declare(client_, each);
-            bool is_former = false;
-            if (!difference.empty())
-                is_former = co_await is_as_before(each);
-            state = difference.empty() ? "as planned"
-                    : is_former        ? "as earlier releases planned it"
-                                       : "differs: " + difference;
-            status_ = difference.empty() || is_former ? status_ : to_int(exit_code::failed_tasks);
-        }
+        const std::string state = co_await state_of(each);
         text_ += fmt::format("{:<{}}  {}\n", each.name(), width, state);
     }
     co_await show_bindings(width);
+    co_await check_policies(planned);
+}
+
+/// Declared with the same arguments, a queue stays as it is; with others, too, but the broker
+/// names the first difference. That takes the configure permission.
+asio::awaitable<std::string> audit::state_of(planned_queue queue) {
+    std::optional<std::uint32_t> ready;
+    try {
+        ready = co_await count_ready(client_, queue.name());
+        if (!ready)
+            co_return state_missing;
+        const std::string difference = co_await declare(client_, queue);
+        if (difference.empty())
+            co_return state_planned;
+        const bool is_former = co_await is_as_before(queue);
+        co_return is_former ? state_former : report_difference(difference);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused || (!ready && !api_))
+            throw;
+    }
+    if (api_)
+        co_return state_in_listing(queue);
+    co_return "exists; comparing it needs the configure permission or --api-url";
+}
+
+std::string audit::state_in_listing(const planned_queue& queue) {
+    const auto found =
+        std::ranges::find(vhost_.queues, queue.name(), &management::queue_info::name);
+    if (found == vhost_.queues.end())
+        return state_missing;
+    if (found->arguments == as_listed(queue).arguments)
+        return state_planned;
+    if (const auto former = queue.former();
+        former && found->arguments == as_listed(*former).arguments)
+        return state_former;
+    return report_difference("its arguments are " + found->arguments.dump());
+}
+
+std::string audit::report_difference(const std::string& difference) {
+    status_ = to_int(exit_code::failed_tasks);
+    return "differs: " + difference;
+}
+
+/// A verdict on another broker's policies would mislead, so the listing must agree with AMQP.
+asio::awaitable<void> audit::list_queues(management::api& api) {
+    const std::string& queue = options_.queues.front().work;
+    std::optional<std::uint32_t> ready;
+    try {
+        ready = co_await count_ready(client_, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    vhost_.queues = co_await api.queues();
+    if (ready && std::ranges::count(vhost_.queues, queue, &management::queue_info::name) == 0)
+        throw api.other_broker(queue);
+}
+
+asio::awaitable<void> audit::check_policies(std::vector<planned_queue> planned) {
+    if (!api_) {
+        say_.info("policies were not checked, and some can delete tasks; --api-url checks them");
+        co_return;
+    }
+    management::api& api = *api_;
+    vhost_.name = context_.vhost;
+    vhost_.policies = co_await api.policies();
+    vhost_.queue_limit = co_await api.queue_limit();
+    const policy_report report = audit_policies(options_, planned, vhost_);
+    text_ += report.text;
+    if (report.finding_count > 0)
+        status_ = to_int(exit_code::failed_tasks);
 }
 
 /// AMQP has no method that tells whether a binding is there without making it.
@@ -223,13 +292,21 @@ asio::awaitable<void> audit::prune(std::string queue) {
     }
 }
 
-/// No method lists queues, so this asks for each time that may have been used.
+/// Without the API, this asks for each time that may have been used.
 asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) {
     std::vector<rung> result;
     std::vector<std::string> names;
-    for (const auto time : unused_times(options_.retries.times, options_.former_delays))
-        for (const retry_priority priority : priorities_of(options_))
-            names.push_back(retry_queue_name(queue, time, priority));
+    if (api_) {
+        const delays used = with_delay_queue_times(options_.retries.times);
+        for (const management::queue_info& each : vhost_.queues)
+            if (const auto time = delay_in_name(queue, each.name);
+                time && std::ranges::count(used, *time) == 0)
+                names.push_back(each.name);
+    } else {
+        for (const auto time : unused_times(options_.retries.times, options_.former_delays))
+            for (const retry_priority priority : priorities_of(options_))
+                names.push_back(retry_queue_name(queue, time, priority));
+    }
     for (std::string& name : names) {
         const queue_answer answer = co_await survey(control_, name);
         if (const auto* counts = std::get_if<queue_counts>(&answer))

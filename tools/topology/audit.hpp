@@ -3,14 +3,17 @@
 #include <broker/advice.hpp>
 #include <broker/queues.hpp>
 #include <console/reporter.hpp>
+#include <management/api.hpp>
 #include <task_format/format.hpp>
 #include <topology/options.hpp>
+#include <topology/policy_audit.hpp>
 
 #include <taskwire/client.hpp>
 
 #include <asio/io_context.hpp>
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,6 +42,11 @@ class audit {
     asio::awaitable<std::vector<planned_queue>> plan();
     asio::awaitable<bool> includes_schedule(std::string queue, broker_version version);
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
+    asio::awaitable<std::string> state_of(planned_queue queue);
+    std::string state_in_listing(const planned_queue& queue);
+    std::string report_difference(const std::string& difference);
+    asio::awaitable<void> list_queues(management::api& api);
+    asio::awaitable<void> check_policies(std::vector<planned_queue> planned);
     asio::awaitable<void> show_bindings(std::size_t width);
     asio::awaitable<bool> is_as_before(planned_queue which);
     asio::awaitable<void> prune(std::string queue);
@@ -55,6 +63,8 @@ class audit {
     connection_pool pool_;
     client client_;
     control_channel control_{pool_};
+    std::optional<management::api> api_;
+    vhost_facts vhost_; // empty without the API
     std::string text_;
     int status_ = 0;
 };

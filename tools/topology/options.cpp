@@ -1,6 +1,7 @@
 #include <topology/options.hpp>
 
 #include <cli/takes.hpp>
+#include <management/api_url.hpp>
 #include <task_format/format.hpp>
 #include <topology/help_text.hpp>
 #include <units/duration.hpp>
@@ -52,7 +53,7 @@ option_group action_options(topology_options& out, bool& prunes) {
          {"--prune", takes::nothing(prunes), "List unused retry queues; with --yes, delete them"},
          {"--old", takes::parsed("TIMES", out.former_delays, parse_former),
           "With --prune, also check the queues of an earlier --retry",
-          "AMQP cannot list queues, so --prune finds only those with common delays by itself."},
+          "Without --api-url, --prune finds only those with common delays by itself."},
          {"-y,--yes", takes::nothing(out.is_confirmed), "Let --prune delete queues",
           "Stop all producers and workers first."},
          {"--settle", takes::time(out.settle_time), "Time between the two checks of --prune",
@@ -67,6 +68,7 @@ command_table table_of(topology_options& out, bool& prunes, std::string& failed_
                         .section = "worker",
                         .operands = "a QUEUE"};
     add_shared_options(table, out.shared, {.has_bind = true});
+    management::add_api_option(table, out.api_url);
     return table;
 }
 

@@ -21,6 +21,7 @@ enum class action { compare, print_commands, print_definitions, prune };
 /// The command line of `taskwire-worker topology`.
 struct topology_options {
     shared_options shared;
+    std::string api_url;
     std::vector<work_queue_names> queues;
     retry_delays retries;
     bool has_priorities = false; // some tasks have a high one

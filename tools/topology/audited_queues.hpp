@@ -1,0 +1,32 @@
+#pragma once
+
+#include <topology/options.hpp>
+#include <topology/policy_rules.hpp>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::topology {
+
+struct audited_queue {
+    management::queue_info info;
+    queue_role role;
+    std::string label;        // its name, or "mails.retry.*" for all of that role
+    std::string failed_queue; // of its work queue
+};
+
+/// The queue as the API will list it once it is declared.
+management::queue_info as_listed(const planned_queue& queue);
+
+/// The delay of `name`, if that is a retry queue of `work_queue`.
+std::optional<std::chrono::milliseconds> delay_in_name(const std::string& work_queue,
+                                                       const std::string& name);
+
+/// The queues of the work queues in `options`, ordered by role: those that exist, those that are
+/// planned, and an example of the lease and reply queues, which get random names.
+std::vector<audited_queue> audited_queues(const topology_options& options,
+                                          std::vector<management::queue_info> listed,
+                                          std::vector<planned_queue> planned);
+
+} // namespace taskwire::tools::topology

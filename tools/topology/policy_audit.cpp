@@ -1,0 +1,189 @@
+#include <topology/policy_audit.hpp>
+
+#include <broker/policy.hpp>
+#include <cli/shell_word.hpp>
+#include <units/duration.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+namespace taskwire::tools::topology {
+
+namespace {
+
+using management::policy;
+using management::policy_set;
+
+/// One key of a policy, or one argument of a queue, and what it does.
+struct cause {
+    management::setting setting;
+    std::string queue;                                           // one of those affected
+    std::map<const policy_rule*, std::set<std::string>> effects; // on the queues with these labels
+    std::string value_text;
+    bool is_finding = false;
+    bool is_certain = false;
+};
+
+std::string spell_value(const std::string& key, const nlohmann::json& value) {
+    if (value.is_string())
+        return "'" + value.get<std::string>() + "'";
+    if ((key == "expires" || key == "message-ttl") && value.is_number_integer())
+        return spell_duration(std::chrono::milliseconds{value.get<std::int64_t>()});
+    return value.dump() + (key == "max-length-bytes" ? " bytes" : "");
+}
+
+std::string headline_of(const std::string& key, const management::setting& setting,
+                        const std::string& queue) {
+    const std::string value = spell_value(key, setting.value);
+    if (setting.source == nullptr)
+        return fmt::format("queue '{}' was declared with x-{} {}", queue, key, value);
+    return fmt::format("{}policy '{}' sets {} to {}",
+                       setting.source->is_operator ? "operator " : "", setting.source->name, key,
+                       value);
+}
+
+/// By their headlines.
+std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queues,
+                                         const policy_set& policies) {
+    std::map<std::string, cause> result;
+    for (const audited_queue& queue : queues) {
+        const bool may_be_foreign =
+            queue.role == queue_role::work || queue.role == queue_role::failed;
+        const auto possibilities = possible_settings(queue.info, policies);
+        std::map<std::string, std::size_t> occurrences;
+        for (const management::queue_settings& settings : possibilities) {
+            for (const auto& [key, setting] : settings.values) {
+                const policy_rule* rule =
+                    find_rule(key, queue.role,
+                              {setting.value, settings, queue.failed_queue, policies.version});
+                if (rule == nullptr || (setting.source == nullptr && !may_be_foreign))
+                    continue;
+                const std::string headline = headline_of(key, setting, queue.info.name);
+                cause& found = result[headline];
+                found.setting = setting;
+                found.queue = queue.info.name;
+                found.effects[rule].insert(queue.label);
+                found.value_text = spell_value(key, setting.value);
+                found.is_finding |= rule->level == rule_level::finding;
+                found.is_certain |= ++occurrences[headline] == possibilities.size();
+            }
+        }
+    }
+    return result;
+}
+
+/// The recommended policy for all audited queues, with a free name and the highest priority.
+policy plan_safe_policy(const topology_options& options, const policy_set& existing) {
+    std::set<std::string> patterns;
+    for (const auto& [work, failed] : options.queues) {
+        patterns.insert(work_queue_pattern(work));
+        if (failed != failed_queue_of(work))
+            patterns.insert("^" + quoted_for_pattern(failed) + "$");
+    }
+    if (!options.limit_name.empty())
+        patterns.insert("^" + quoted_for_pattern(options.limit_name + ".shared-"));
+    policy result{.name = options.queues.front().work,
+                  .pattern = fmt::format("{}", fmt::join(patterns, "|")),
+                  .apply_to = "queues",
+                  .priority = 100,
+                  .definition = {{"overflow", "reject-publish"}}};
+    while (std::ranges::count(existing.policies, result.name, &policy::name) > 0)
+        result.name += "-safe";
+    for (const policy& each : existing.policies)
+        result.priority = std::max(result.priority - 1, each.priority) + 1;
+    return result;
+}
+
+std::string command_to_set(const policy& wanted, const std::string& vhost) {
+    return fmt::format("rabbitmqctl set_{}policy {} --priority {} --apply-to {} {}",
+                       wanted.is_operator ? "operator_" : "", vhost_option(vhost), wanted.priority,
+                       shell_word(wanted.apply_to),
+                       shell_operands({wanted.name, wanted.pattern, wanted.definition.dump()}));
+}
+
+/// What the user gives up with the safe policy, such as federation or mirroring.
+std::set<std::string> user_policy_keys(const std::vector<audited_queue>& queues,
+                                       const policy_set& policies) {
+    std::set<std::string> result;
+    for (const audited_queue& queue : queues)
+        for (const management::queue_settings& settings : possible_settings(queue.info, policies))
+            for (const auto& [key, setting] : settings.values)
+                if (setting.source != nullptr && !setting.source->is_operator && key != "overflow")
+                    result.insert(key);
+    return result;
+}
+
+/// For a finding that the safe policy does not correct: an argument, or an operator policy.
+std::string other_fix(const cause& found, const policy& safe, const std::string& vhost) {
+    if (found.setting.source == nullptr)
+        return fmt::format("taskwire move --create {}  # then use that queue instead",
+                           shell_operands({found.queue, found.queue + "-new"}));
+    policy narrowed = *found.setting.source;
+    narrowed.pattern = fmt::format("^(?!{}).*(?:{})", safe.pattern, narrowed.pattern);
+    return command_to_set(narrowed, vhost) + "  # exempts these queues; or ask your provider";
+}
+
+std::string describe_cause(const std::string& headline, const cause& found) {
+    std::string text =
+        fmt::format("\n{}: {}\n", found.is_finding ? "finding" : "note", printable(headline));
+    if (!found.is_certain)
+        text += "  cannot tell whether this applies: policies have the same priority, or a pattern "
+                "that taskwire cannot evaluate\n";
+    for (const auto& [rule, labels] : found.effects)
+        text += fmt::format("  {}: {}\n", fmt::join(labels, ", "),
+                            fmt::format(fmt::runtime(rule->effect), printable(found.value_text)));
+    return text;
+}
+
+void audit_queue_limit(const std::vector<planned_queue>& planned, const vhost_facts& vhost,
+                       policy_report& report) {
+    constexpr std::size_t temporary_count = 3; // a roll call, a lease and a reply queue
+    std::size_t needed = vhost.queues.size() + temporary_count;
+    for (const planned_queue& each : planned)
+        if (std::ranges::count(vhost.queues, each.name(), &management::queue_info::name) == 0)
+            ++needed;
+    if (!vhost.queue_limit || needed <= *vhost.queue_limit)
+        return;
+    ++report.finding_count;
+    report.text += fmt::format(
+        "\nfinding: the vhost's limit max-queues is {0}; it has {1} queues, and can need {2}\n"
+        "  no task is lost, but retries, delays and long tasks stall or fail without their queues\n"
+        "  fix: rabbitmqctl set_vhost_limits {3} '{{\"max-queues\":{2}}}'"
+        "  # add the vhost's other limits\n",
+        *vhost.queue_limit, vhost.queues.size(), needed, vhost_option(vhost.name));
+}
+
+} // namespace
+
+policy_report audit_policies(const topology_options& options,
+                             const std::vector<planned_queue>& planned, const vhost_facts& vhost) {
+    const std::vector<audited_queue> queues = audited_queues(options, vhost.queues, planned);
+    policy_set corrected = vhost.policies;
+    const policy& safe = corrected.policies.emplace_back(plan_safe_policy(options, vhost.policies));
+    std::map<std::string, cause> remaining = find_causes(queues, corrected);
+    std::string safe_fix = command_to_set(safe, vhost.name);
+    if (const auto keys = user_policy_keys(queues, vhost.policies); !keys.empty())
+        safe_fix += fmt::format("  # lifts {} from these queues", fmt::join(keys, ", "));
+
+    policy_report report;
+    for (const auto& [headline, found] : find_causes(queues, vhost.policies)) {
+        report.text += describe_cause(headline, found);
+        if (!found.is_finding)
+            continue;
+        ++report.finding_count;
+        const bool persists = remaining[headline].is_finding;
+        report.text += fmt::format(
+            "  fix: {}\n", printable(persists ? other_fix(found, safe, vhost.name) : safe_fix));
+    }
+    audit_queue_limit(planned, vhost, report);
+    if (report.finding_count == 0)
+        report.text += "\nno policy or limit of this broker loses or hides tasks in these queues\n";
+    return report;
+}
+
+} // namespace taskwire::tools::topology
