@@ -165,7 +165,7 @@ taskwire_add_room(admin
 taskwire_add_room(topology
     SOURCES audit.cpp audited_queues.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp
         policy_rules.cpp run.cpp unused_rungs.cpp
-    USES taskwire_tools_browse taskwire_tools_management)
+    USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(bench
     SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp
         producer_lane.cpp report.cpp run.cpp stamp.cpp verifier.cpp

@@ -75,7 +75,7 @@ def scenarios(version):
     yield Scenario("failed", {"delivery-limit": 1}, "hidden", "crash", verdict="note")
     if version >= (4, 3):
         yield from (Scenario(role, DELAY, "hidden", "crash") for role in ("work", "failed", "schedule"))
-        yield Scenario("work", {"delayed-retry-type": "all"}, "kept", "crash")
+        yield Scenario("work", DELAY, "kept", "crash", operator_policy={"delayed-retry-type": "disabled"})
     yield Scenario("starts", {"dead-letter-exchange": "amq.direct"}, "to exchange", "expire")
     yield Scenario("failed", TTL | {"queue-mode": "lazy"}, "kept")  # not for quorum queues
     yield Scenario("reply", TTL | {"delivery-limit": 5}, "kept")  # not for classic queues
@@ -204,7 +204,7 @@ class Audit(ApiCase):
         self.assertRegex(self.audit(*options), "^no policy or limit")
 
     def test_the_fix_of_an_operator_policy_exempts_only_these_queues(self):
-        self.put_policy("site", "^work-|^other$", TTL, "operator-policies", priority=-1)
+        self.put_policy("site", "^work-|^other", TTL, "operator-policies", priority=-1)
         self.run_fixes(self.audit(expect=1))
         self.audit()
         self.assertIn("finding: operator policy 'site'", self.audit(queue="other", expect=1))

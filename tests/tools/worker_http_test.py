@@ -3,6 +3,7 @@
 
 Usage: worker_http_test.py PRODUCER WORKER BROKER_SH CERTIFICATES
 """
+import base64
 import contextlib
 import itertools
 import json
@@ -21,7 +22,7 @@ import pika
 
 import worker_support
 from api_support import ApiCase
-from worker_support import PATIENCE_S
+from worker_support import PATIENCE_S, until
 
 OK = b"HTTP/1.1 200 OK\r\n\r\n"
 
@@ -43,10 +44,15 @@ class Client(ApiCase):
         return said
 
     def serve(self, respond, certificate=None):
-        """Returns the URL of a server that sends the pieces of respond(target)."""
+        """Returns the URL of a server that sends the pieces of respond(target), and records its `logins`."""
+        logins = self.logins = []
+
         class Handler(socketserver.StreamRequestHandler):
             def handle(self):
                 lines = list(itertools.takewhile(bytes.strip, self.rfile))
+                if not lines:
+                    return
+                logins.append(base64.b64decode(lines[-1].removeprefix(b"Authorization: Basic ")))
                 with contextlib.suppress(ConnectionError):
                     self.wfile.writelines(respond(lines[0].split()[1].decode()))
 
@@ -82,6 +88,21 @@ class Client(ApiCase):
         self.http("PUT", f"operator-policies/%2F/{self.queue}", {"pattern": self.queue, "definition": {"expires": 9}})
         self.assertIn("finding: operator policy", self.ask(own_login, expect=1))
 
+    def test_it_follows_a_rotated_login(self):
+        url_file = pathlib.Path(self.folder.name, "url")
+        for user in "old", "new":
+            self.http("PUT", f"users/{user}", {"password": "secret", "tags": "management"})
+            self.http("PUT", f"permissions/%2F/{user}", dict.fromkeys(("configure", "write", "read"), ".*"))
+        url_file.write_text(self.broker.replace("guest:guest", "old:secret"))
+        self.produce("task")
+        url = self.serve(lambda target: (OK, self.forward(target)))
+        process = subprocess.Popen([*self.program("wait")[:2], "--url-file", url_file, "--api-url", url, self.queue],
+                                   stderr=subprocess.DEVNULL)
+        self.addCleanup(self.end, process)
+        until(lambda: b"old:secret" in self.logins, "the first request")
+        url_file.write_text(self.broker.replace("guest:guest", "new:secret"))
+        until(lambda: b"new:secret" in self.logins, "the new login")
+
     def test_tls(self):
         self.assertIn("?cacertfile=", self.ask(self.https_url, expect=69))
         self.ask(f"{self.https_url}?cacertfile={CERTIFICATES}/ca.pem")
@@ -104,14 +125,14 @@ class Client(ApiCase):
         with pika.BlockingConnection(pika.URLParameters(self.broker)) as connection:
             channel = connection.channel()
             for number in range(500):
-                channel.queue_declare(f"a{number}", exclusive=True)
-            for name in self.rung(77), "zö":
-                channel.queue_declare(name, durable=True)
+                channel.queue_declare(self.rung(1000 + number), exclusive=True)
+            channel.queue_declare(self.rung(77), durable=True, arguments=self.rung_arguments(77))
+            channel.queue_declare(self.rung(78), durable=True)
             self.assertIn(self.rung(77), self.ask(self.api_url, "--prune"))
 
             def move_it_to_the_first_page(target):
-                if target.endswith("page=2"):
-                    channel.queue_delete("a0")
+                if target.endswith("page=2") and "retry" in target:
+                    channel.queue_delete(self.rung(1000))
                 return OK, self.forward(target)
 
             self.assertIn(self.rung(77), self.ask(self.serve(move_it_to_the_first_page), "--prune"))

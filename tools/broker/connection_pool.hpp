@@ -52,6 +52,8 @@ class connection_pool {
 
     const strand& executor() const { return strand_; }
     const connect_options& broker() const { return to_; }
+    /// The latest ones that have logged in.
+    const proto::credentials& credentials() const { return credentials_.accepted(); }
 
     // --- connections
 

@@ -47,15 +47,19 @@ api_error status_error(const api_address& address, const http_response& response
         return error_at(address, fmt::format("user '{}' lacks the tag 'management'", user),
                         "rabbitmqctl set_user_tags " + shell_operands({user, "management"}),
                         exit_code::no_permission);
+    // RabbitMQ 4.3 answers for a forbidden vhost as for a missing one.
+    if (response.status == HTTP_STATUS_NOT_FOUND && response.body.starts_with(R"({"error")"))
+        return error_at(
+            address,
+            fmt::format("user '{}' has no access to vhost '{}', or it is missing", user, vhost),
+            "check the user's permissions, and that --api-url names this broker",
+            exit_code::no_permission);
     if (response.status == HTTP_STATUS_UNAUTHORIZED || response.status == HTTP_STATUS_FORBIDDEN)
         return error_at(address, fmt::format("user '{}' was refused ({})", user, status),
                         fmt::format("check the password, and that the user has the tag "
                                     "'management' and access to vhost '{}'",
                                     vhost),
                         exit_code::no_permission);
-    if (response.status == HTTP_STATUS_NOT_FOUND)
-        return error_at(address, fmt::format("no such API, or no vhost '{}' ({})", vhost, status),
-                        check_url, exit_code::configuration);
     if (response.status / 100 == 3)
         return error_at(address, fmt::format("redirects are not followed ({})", status),
                         "give the final URL in --api-url; it may need https://",
@@ -156,8 +160,8 @@ bool keeps_messages(const queue_settings& settings) {
 
 } // namespace
 
-api::api(strand executor, api_address address)
-    : strand_(std::move(executor)),
+api::api(const connection_pool& pool, api_address address)
+    : pool_(pool),
       address_(std::move(address)),
       vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
 
@@ -217,7 +221,9 @@ api_error api::other_broker(const std::string& queue) const {
 }
 
 asio::awaitable<http_response> api::get(std::string path) {
-    const auto request = std::make_shared<http_request>(strand_, address_.connection,
+    if (!address_.has_own_login)
+        address_.connection.protocol.credentials = pool_.credentials();
+    const auto request = std::make_shared<http_request>(pool_.executor(), address_.connection,
                                                         address_.path + "/api/" + path);
     std::erase_if(requests_, [](const auto& each) { return each.expired(); });
     requests_.push_back(request);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <broker/connection_pool.hpp>
 #include <management/api_error.hpp>
 #include <management/api_url.hpp>
 #include <management/policies.hpp>
@@ -23,7 +24,8 @@ struct http_response;
 /// *Thread safety*: everything on the strand.
 class api {
   public:
-    api(strand executor, api_address address);
+    /// Borrows the pool for its strand and its credentials, which can change.
+    api(const connection_pool& pool, api_address address);
 
     /// The queues whose names start with `prefix`, sorted by name. A new queue is listed at once.
     asio::awaitable<std::vector<queue_info>> queues(std::string prefix = {});
@@ -45,7 +47,7 @@ class api {
     asio::awaitable<http_response> get(std::string path);
     asio::awaitable<std::vector<queue_info>> list(std::string path, std::string prefix);
 
-    strand strand_;
+    const connection_pool& pool_;
     api_address address_;
     std::string vhost_; // encoded for a path
     std::vector<std::weak_ptr<http_request>> requests_;

@@ -93,6 +93,7 @@ std::optional<api_address> resolve_api(const std::string& url, const connect_opt
     const endpoint server{parsed.host.value_or(""), parsed.port.value_or(parsed.tls ? 443 : 80),
                           parsed.tls};
     result.connection.endpoints = {server};
+    result.has_own_login = parsed.password.has_value();
     if (parsed.user && parsed.password)
         result.connection.protocol.credentials = {*parsed.user, *parsed.password};
     else

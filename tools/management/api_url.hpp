@@ -13,6 +13,7 @@ namespace taskwire::tools::management {
 struct api_address {
     connect_options connection; // one endpoint, with TLS options, credentials and vhost
     std::string path;           // what precedes "/api/" on that server; usually ""
+    bool has_own_login = false;
 
     /// For messages: without the credentials.
     std::string url() const;

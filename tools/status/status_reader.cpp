@@ -46,7 +46,7 @@ bool is_vouched_for(const queue_status& of) {
 status_reader::status_reader(connection_pool& pool, reader_options options)
     : options_(std::move(options)), by_(pool), caller_(pool) {
     if (auto address = management::resolve_api(options_.api_url, pool.broker()))
-        api_.emplace(pool.executor(), *std::move(address));
+        api_.emplace(pool, *std::move(address));
 }
 
 void status_reader::close() {

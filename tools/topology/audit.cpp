@@ -3,6 +3,7 @@
 #include <broker/schedule_queue.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <io/escalate.hpp>
+#include <status/vhost_listing.hpp>
 #include <task_format/format.hpp>
 #include <topology/definitions.hpp>
 #include <topology/unused_rungs.hpp>
@@ -60,7 +61,7 @@ audit::audit(asio::io_context& io, const topology_options& options, const connec
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
       pool_(strand_, to, options.shared.url_file, say) {
     if (auto address = management::resolve_api(options.api_url, to))
-        api_.emplace(strand_, std::move(*address));
+        api_.emplace(pool_, std::move(*address));
 }
 
 int audit::run() {
@@ -297,11 +298,13 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
     std::vector<rung> result;
     std::vector<std::string> names;
     if (api_) {
-        const delays used = with_delay_queue_times(options_.retries.times);
-        for (const management::queue_info& each : vhost_.queues)
-            if (const auto time = delay_in_name(queue, each.name);
-                time && std::ranges::count(used, *time) == 0)
-                names.push_back(each.name);
+        const std::vector<std::string> prefixes(1, queue + ".retry.");
+        const auto listing = co_await status::vhost_listing::read(*api_, prefixes);
+        std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
+        for (const auto time : with_delay_queue_times(options_.retries.times)) {
+            std::erase(names, retry_queue_name(queue, time));
+            std::erase(names, retry_queue_name(queue, time, retry_priority::high));
+        }
     } else {
         for (const auto time : unused_times(options_.retries.times, options_.former_delays))
             for (const retry_priority priority : priorities_of(options_))

@@ -1,9 +1,10 @@
 #include <topology/audited_queues.hpp>
 
+#include <broker/related_queues.hpp>
 #include <encoding/table_json.hpp>
 
 #include <algorithm>
-#include <charconv>
+#include <optional>
 #include <utility>
 
 namespace taskwire::tools::topology {
@@ -19,10 +20,10 @@ std::optional<std::pair<queue_role, std::string>> classify(const management::que
         return {{queue_role::work, name}};
     if (name == owner.failed)
         return {{queue_role::failed, name}};
-    if (delay_in_name(owner.work, name))
-        return {{queue_role::retry, owner.work + ".retry.*"}};
     if (is_lease_of(owner.work, name))
         return {{queue_role::lease, owner.work + ".lease.*"}};
+    if (is_timer_queue(name) && owner_of(name) == owner.work)
+        return {{queue_role::retry, owner.work + ".retry.*"}};
     if (name.starts_with(owner.work + ".reply.") && is_reply_queue(name))
         return {{queue_role::reply, owner.work + ".reply.*"}};
     if (name == schedule_queue_of(owner.work) &&
@@ -38,17 +39,6 @@ std::optional<std::pair<queue_role, std::string>> classify(const management::que
 management::queue_info as_listed(const planned_queue& queue) {
     const nlohmann::json arguments = to_json(queue.arguments().view());
     return {queue.name(), arguments.value("x-queue-type", "classic"), arguments};
-}
-
-std::optional<std::chrono::milliseconds> delay_in_name(const std::string& work_queue,
-                                                       const std::string& name) {
-    std::uint32_t number = 0;
-    std::from_chars(name.data() + (name.rfind('.') + 1), name.data() + name.size(), number);
-    const std::chrono::milliseconds delay{number};
-    for (const retry_priority priority : {retry_priority::normal, retry_priority::high})
-        if (name == retry_queue_name(work_queue, delay, priority))
-            return delay;
-    return std::nullopt;
 }
 
 std::vector<audited_queue> audited_queues(const topology_options& options,

@@ -3,7 +3,6 @@
 #include <topology/options.hpp>
 #include <topology/policy_rules.hpp>
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,10 +17,6 @@ struct audited_queue {
 
 /// The queue as the API will list it once it is declared.
 management::queue_info as_listed(const planned_queue& queue);
-
-/// The delay of `name`, if that is a retry queue of `work_queue`.
-std::optional<std::chrono::milliseconds> delay_in_name(const std::string& work_queue,
-                                                       const std::string& name);
 
 /// The queues of the work queues in `options`, ordered by role: those that exist, those that are
 /// planned, and an example of the lease and reply queues, which get random names.

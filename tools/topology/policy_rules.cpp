@@ -39,9 +39,7 @@ bool keeps_dead_letters(const rule_input& queue) {
 }
 
 bool delays_requeues(const rule_input& queue) {
-    const auto delay = queue.settings.values.find("delayed-retry-min");
-    return queue.settings.is_quorum && queue.value != "disabled" &&
-           delay != queue.settings.values.end() && delay->second.value > 0;
+    return queue.settings.is_quorum && queue.value != "disabled";
 }
 
 /// Older brokers never settle a dead letter whose target is its own queue.
@@ -60,7 +58,9 @@ std::span<const policy_rule> policy_rules() {
     static const std::vector<policy_rule> rules{
         {"expires", {work}, always, finding,
          "deleted with its tasks if no worker reads it for {}, as in a pause"},
-        {"expires", {retry, lease, failed}, always, finding,
+        {"expires", {failed}, always, finding,
+         "deleted with its tasks if nobody lists them for {}, even while workers run"},
+        {"expires", {retry, lease}, always, finding,
          "deleted with its tasks if nobody reads it for {}; new tasks do not reset that time"},
         {"expires", {reply}, always, finding,
          "deleted with its results if the producer is disconnected for {}"},
