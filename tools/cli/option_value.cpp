@@ -29,7 +29,7 @@ constexpr std::pair<std::string_view, text_kind> kinds[] = {
     {"URL", text_kind::text},       {"FILE...", text_kind::text}, {"TEXT", text_kind::property},
     {"STRING", text_kind::literal}, {"REGEX", text_kind::literal}};
 
-text_kind kind_of(const option& row) {
+text_kind text_kind_of(const option& row) {
     const std::string& name = row.value.name;
     const auto* const found = std::find_if(std::begin(kinds), std::end(kinds),
                                            [&](const auto& each) { return each.first == name; });
@@ -90,7 +90,7 @@ std::string fault_of_name(std::string_view name) {
 std::string fault_of_value(const option& row, std::string_view value) {
     if (value.empty())
         return row.value.may_be_empty ? "" : fault_of_blanks(value);
-    switch (kind_of(row)) {
+    switch (text_kind_of(row)) {
     case text_kind::word:
         return first_fault({fault_of_blanks(value), fault_of_characters(value)});
     case text_kind::name:
@@ -106,7 +106,7 @@ std::string fault_of_value(const option& row, std::string_view value) {
 }
 
 bool is_free_text(const option& row) {
-    const text_kind kind = kind_of(row);
+    const text_kind kind = text_kind_of(row);
     return kind != text_kind::word && kind != text_kind::name;
 }
 
