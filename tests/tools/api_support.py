@@ -19,12 +19,12 @@ class ApiCase(AdminCase, OwnBrokerCase):
         cls.api_url = cls.node.do("api-url").strip()
 
     @classmethod
-    def http(cls, method, path, body=None):
-        """A request of the administrator; `path` follows /api/. Returns the JSON of the response, if any."""
+    def http(cls, method, path, body=None, login=b"guest:guest"):
+        """`path` follows /api/. Returns the JSON of the response, if any."""
         connection = http.client.HTTPConnection(cls.api_url.removeprefix("http://"), timeout=PATIENCE_S)
         try:
             connection.request(method, "/api/" + path, None if body is None else json.dumps(body), {
-                "Authorization": b"Basic " + base64.b64encode(b"guest:guest"), "Content-Type": "application/json"})
+                "Authorization": b"Basic " + base64.b64encode(login), "Content-Type": "application/json"})
             response = connection.getresponse()
             text = response.read()
         finally:

@@ -215,6 +215,12 @@ class Audit(ApiCase):
         self.until_count(0, self.queue + "2")
         self.assertEqual(self.count(self.failed), 1)
 
+    def test_a_policy_that_another_one_masks_is_reported_too(self):
+        for queue, days in (self.queue + "a", 2), (self.queue + "b", 4):
+            self.put_policy(queue, queue, {"expires": days * 86_400_000})
+            self.put_policy(queue, queue, {"expires": 3 * 86_400_000}, "operator-policies")
+            self.assertRegex(self.audit(queue=queue, expect=1), "(?s)set_operator_policy.*set_policy")
+
     def test_existing_queues_need_no_option(self):
         self.put_policy(self.queue, r"\.(77000|schedule|starts)$", {"expires": 600_000})
         self.audit()

@@ -66,8 +66,8 @@ class Client(ApiCase):
         self.addCleanup(server.shutdown)
         return f"{'https' if certificate else 'http'}://127.0.0.1:{server.server_address[1]}"
 
-    def forward(self, target):
-        return json.dumps(self.http("GET", target.partition("/api/")[2])).encode()
+    def forward(self, target, login=b"guest:guest"):
+        return json.dumps(self.http("GET", target.partition("/api/")[2], login=login)).encode()
 
     def test_the_environment_and_a_config_file_that_workers_share(self):
         config = pathlib.Path(self.folder.name, "config")
@@ -102,6 +102,19 @@ class Client(ApiCase):
         until(lambda: b"old:secret" in self.logins, "the first request")
         url_file.write_text(self.broker.replace("guest:guest", "new:secret"))
         until(lambda: b"new:secret" in self.logins, "the new login")
+
+    def test_another_cluster_is_refused_but_not_another_node(self):
+        self.produce("task")
+        self.http("PUT", "users/plain", {"password": "secret", "tags": "management"})
+        self.http("PUT", "permissions/%2F/plain", {"configure": "", "write": "", "read": ""})
+        other = b'{"cluster_name":"rabbit@other"}'
+        url = self.serve(lambda target: (OK, other if "/overview" in target else self.forward(target, b"plain:secret")))
+        for command in ("topology",), ("status",), ("wait",), ("move", self.failed):
+            _, err = self.taskwire(*command, self.queue, "--api-url", url, expect=78)
+            self.assertIn("belongs to cluster 'rabbit@other'", err)
+        self.addCleanup(self.http, "PUT", "cluster-name", self.http("GET", "cluster-name"))
+        self.http("PUT", "cluster-name", {"name": self.http("GET", "overview")["node"] + ".example.com"})
+        self.ask(url)
 
     def test_tls(self):
         self.assertIn("?cacertfile=", self.ask(self.https_url, expect=69))
@@ -160,7 +173,8 @@ class Client(ApiCase):
                 ([OK, deep], 78, "not that of RabbitMQ"),
                 ([OK, b'{"filtered_count":0,"items":[]}'], 78, "the same broker")):
             with self.subTest(words):
-                self.assertIn(words, self.ask(self.serve(lambda _: pieces), expect=status))
+                url = self.serve(lambda target: pieces if "/queues/" in target else (OK, self.forward(target)))
+                self.assertIn(words, self.ask(url, expect=status))
 
     def test_a_slow_response_meets_the_deadline_and_ps_shows_no_password(self):
         asked, ended = threading.Event(), threading.Event()

@@ -141,6 +141,18 @@ connection_ptr connection_pool::find_host(purpose use) const {
     return nullptr;
 }
 
+asio::awaitable<table> connection_pool::server_properties() {
+    client source = main_;
+    if (!source || source.reason()) {
+        const connection_ptr control = co_await connection_for(purpose::control);
+        if (control->plain)
+            co_return table(control->plain.server_properties());
+        source = control->recovering;
+    }
+    table result = co_await source.server_properties();
+    co_return result;
+}
+
 asio::awaitable<void> connection_pool::connect(purpose use, connection_ptr attempt,
                                                const client_options* recovery) {
     slot& own = slot_of(use);

@@ -65,6 +65,8 @@ class connection_pool {
     const client& main() const { return main_; }
     /// For the other purposes. Connects if necessary.
     asio::awaitable<connection_ptr> connection_for(purpose use, sharing rule = sharing::allowed);
+    /// From the main connection if it is open, otherwise from the control connection.
+    asio::awaitable<table> server_properties();
 
     /// True if the purpose has been given the connection of another.
     bool is_sharing(purpose use) const { return slot_of(use).shares_until.has_value(); }

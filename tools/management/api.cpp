@@ -141,10 +141,20 @@ std::vector<policy> read_policies(const json& list) {
     return result;
 }
 
-broker_version read_version(const json& overview) {
-    table properties;
-    properties.append("version", overview.at("rabbitmq_version").get<std::string>());
-    return version_of(properties);
+std::string read_cluster_name(const json& overview) {
+    return overview.at("cluster_name").get<std::string>();
+}
+
+/// In a cluster that was given no name, each node reports its own name, often with the domain.
+bool has_node(const json& vhosts, const std::string& cluster_name) {
+    for (const json& vhost : vhosts) {
+        const json nodes = object_in(vhost, "cluster_state");
+        for (const auto& node : nodes.items())
+            if ((cluster_name + ".").starts_with(node.key() + ".") ||
+                node.key().starts_with(cluster_name + "."))
+                return true;
+    }
+    return false;
 }
 
 std::optional<std::uint64_t> read_queue_limit(const json& list) {
@@ -160,7 +170,7 @@ bool keeps_messages(const queue_settings& settings) {
 
 } // namespace
 
-api::api(const connection_pool& pool, api_address address)
+api::api(connection_pool& pool, api_address address)
     : pool_(pool),
       address_(std::move(address)),
       vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
@@ -182,9 +192,8 @@ asio::awaitable<std::vector<std::string>> api::exchanges(std::string prefix) {
 
 asio::awaitable<policy_set> api::policies() {
     policy_set result;
-    http_response response = co_await get("overview?disable_stats=true&columns=rabbitmq_version");
-    result.version = decode(address_, response, read_version);
-    response = co_await get("policies/" + vhost_);
+    result.version = co_await identify();
+    http_response response = co_await get("policies/" + vhost_);
     result.policies = decode(address_, response, read_policies);
     response = co_await get("operator-policies/" + vhost_);
     for (policy& each : decode(address_, response, read_policies)) {
@@ -220,6 +229,28 @@ api_error api::other_broker(const std::string& queue) const {
                     exit_code::configuration);
 }
 
+/// Staging and production have the same queues, and facts about the wrong one can cost tasks.
+asio::awaitable<broker_version> api::identify() {
+    if (version_)
+        co_return *version_;
+    const table server = co_await pool_.server_properties();
+    const auto field = server.view().find("cluster_name");
+    const std::string ours(field ? field->as_string().value_or("") : "");
+    http_response response = co_await get("overview?disable_stats=true&columns=cluster_name");
+    const std::string theirs = decode(address_, response, read_cluster_name);
+    if (theirs != ours) {
+        response = co_await get("vhosts?disable_stats=true&columns=cluster_state");
+        if (!decode(address_, response, [&ours](const json& list) { return has_node(list, ours); }))
+            throw error_at(
+                address_,
+                fmt::format("it belongs to cluster '{}', but the broker to '{}'", theirs, ours),
+                "check --api-url and --url; if this is one cluster, name it with rabbitmqctl "
+                "set_cluster_name",
+                exit_code::configuration);
+    }
+    co_return version_.emplace(version_of(server));
+}
+
 asio::awaitable<http_response> api::get(std::string path) {
     if (!address_.has_own_login)
         address_.connection.protocol.credentials = pool_.credentials();
@@ -236,6 +267,7 @@ asio::awaitable<http_response> api::get(std::string path) {
 /// If the list changes between two pages, an item can slip from one to the other unseen. Then one
 /// request fetches the whole list.
 asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string prefix) {
+    co_await identify();
     const std::string paged_path =
         fmt::format("{}&sort=name&use_regex=true&name={}&page_size={}&page=", path,
                     percent_encoded("^" + quoted_for_pattern(prefix)), page_size);

@@ -20,12 +20,13 @@ struct http_response;
 
 /// Reads facts about the broker's vhost from RabbitMQ's management API. Each request has its own
 /// connection and deadline, so requests may overlap and nothing has to be closed.
-/// *Errors*: the coroutines throw api_error. *Lifetimes*: it must outlive its coroutines.
+/// *Errors*: the coroutines throw api_error, or taskwire::error if the pool cannot connect.
+/// *Lifetimes*: it must outlive its coroutines.
 /// *Thread safety*: everything on the strand.
 class api {
   public:
-    /// Borrows the pool for its strand and its credentials, which can change.
-    api(const connection_pool& pool, api_address address);
+    /// Borrows the pool for its credentials, which can change, and to identify the broker.
+    api(connection_pool& pool, api_address address);
 
     /// The queues whose names start with `prefix`, sorted by name. A new queue is listed at once.
     asio::awaitable<std::vector<queue_info>> queues(std::string prefix = {});
@@ -44,12 +45,14 @@ class api {
     api_error other_broker(const std::string& queue) const;
 
   private:
+    asio::awaitable<broker_version> identify();
     asio::awaitable<http_response> get(std::string path);
     asio::awaitable<std::vector<queue_info>> list(std::string path, std::string prefix);
 
-    const connection_pool& pool_;
+    connection_pool& pool_;
     api_address address_;
-    std::string vhost_; // encoded for a path
+    std::string vhost_;                     // encoded for a path
+    std::optional<broker_version> version_; // once the broker is identified
     std::vector<std::weak_ptr<http_request>> requests_;
 };
 

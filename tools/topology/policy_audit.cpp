@@ -21,6 +21,7 @@ using management::policy_set;
 
 /// One key of a policy, or one argument of a queue, and what it does.
 struct cause {
+    std::string key;
     management::setting setting;
     std::string queue;                                           // one of those affected
     std::map<const policy_rule*, std::set<std::string>> effects; // on the queues with these labels
@@ -65,6 +66,7 @@ std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queue
                     continue;
                 const std::string headline = headline_of(key, setting, queue.info.name);
                 cause& found = result[headline];
+                found.key = key;
                 found.setting = setting;
                 found.queue = queue.info.name;
                 found.effects[rule].insert(queue.label);
@@ -75,6 +77,18 @@ std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queue
         }
     }
     return result;
+}
+
+/// Adds the findings that would take the place of a corrected one: a user policy and an operator
+/// policy can set the same key.
+void add_masked(std::map<std::string, cause>& causes, const std::map<std::string, cause>& others) {
+    for (const auto& other : others) {
+        const auto masks = [&other](const auto& each) {
+            return each.second.is_finding && each.second.key == other.second.key;
+        };
+        if (other.second.is_finding && std::ranges::any_of(causes, masks))
+            causes.insert(other);
+    }
 }
 
 /// The recommended policy for all audited queues, with a free name and the highest priority.
@@ -170,8 +184,14 @@ policy_report audit_policies(const topology_options& options,
     if (const auto keys = user_policy_keys(queues, vhost.policies); !keys.empty())
         safe_fix += fmt::format("  # lifts {} from these queues", fmt::join(keys, ", "));
 
+    policy_set of_users = vhost.policies;
+    std::erase_if(of_users.policies, [](const policy& each) { return each.is_operator; });
+    std::map<std::string, cause> causes = find_causes(queues, vhost.policies);
+    add_masked(causes, find_causes(queues, of_users));
+    add_masked(causes, remaining);
+
     policy_report report;
-    for (const auto& [headline, found] : find_causes(queues, vhost.policies)) {
+    for (const auto& [headline, found] : causes) {
         report.text += describe_cause(headline, found);
         if (!found.is_finding)
             continue;
