@@ -320,7 +320,7 @@ async def wait_and_delete(trial, resize):
     await trial.run("wait", resize)
     trial.expect("tasks left after wait", trial.startable_tasks(), [])
     await trial.stop(worker)
-    if not trial.site.topology:  # the printed permissions allow neither command
-        await trial.run("topology", resize)
+    await trial.run("topology", resize)
+    if not trial.site.topology:  # the printed permissions do not allow it
         await trial.run("delete", "-y", resize)
         trial.expect("queues after delete", await asyncio.to_thread(trial.admin.counts, [resize]), {})
