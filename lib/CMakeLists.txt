@@ -81,6 +81,13 @@ target_link_libraries(taskwire_client
 if(TASKWIRE_INSTALL)
     install(TARGETS taskwire_client EXPORT taskwireTargets
         ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
+    if(hide_asio)
+        install(CODE "set(hide_asio [[${hide_asio}]])
+            set(archive [[${CMAKE_INSTALL_LIBDIR}/$<TARGET_FILE_NAME:taskwire_client>]])"
+            CODE [[cmake_path(ABSOLUTE_PATH archive BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}/")
+            execute_process(COMMAND ${hide_asio} "$ENV{DESTDIR}${archive}" COMMAND_ERROR_IS_FATAL ANY)]]
+            COMPONENT dev)
+    endif()
     install(DIRECTORY taskwire DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
         COMPONENT dev FILES_MATCHING PATTERN "*.hpp")
 endif()

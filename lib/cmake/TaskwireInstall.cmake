@@ -23,8 +23,7 @@ install(FILES
 
 if(TASKWIRE_HAS_CLIENT)
     file(RELATIVE_PATH lib_to_include ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
-    get_target_property(definitions taskwire_client COMPILE_DEFINITIONS)
-    list(JOIN definitions " -D" definitions)
+    list(JOIN TASKWIRE_PUBLIC_DEFINITIONS " -D" definitions)
     if(WIN32)
         set(system_libraries " -lws2_32 -lmswsock -lbcrypt")
     endif()

@@ -10,17 +10,28 @@ if(NOT version OR version VERSION_LESS 1.22)
 endif()
 set(TASKWIRE_ASIO_VERSION ${version} PARENT_SCOPE)
 
-# Public: a user who compiled Asio's headers with other definitions would break the one-definition
-# rule. clang finds asio::awaitable only when told that coroutines exist.
-set(definitions ASIO_SEPARATE_COMPILATION ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1
-    ASIO_DISABLE_STD_ALIGNED_ALLOC)
+# A program's other sources may use Asio without these definitions, so they must change no
+# signature. clang finds asio::awaitable only when told that coroutines exist.
+set(definitions ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1 ASIO_DISABLE_STD_ALIGNED_ALLOC)
+if(CMAKE_EXECUTABLE_FORMAT STREQUAL "ELF" AND CMAKE_NM AND CMAKE_OBJCOPY)
+    set(hide_asio ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY}
+        -P ${CMAKE_CURRENT_LIST_DIR}/TaskwireHideAsio.cmake)
+    set(own_definitions ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED)
+    target_compile_options(taskwire_client PRIVATE -fno-lto) # objcopy needs machine code
+else()
+    set(hide_asio "")
+    set(own_definitions "")
+    list(APPEND definitions ASIO_SEPARATE_COMPILATION)
+endif()
 if(TASKWIRE_ASIO STREQUAL "standalone")
-    list(PREPEND definitions ASIO_STANDALONE ASIO_NO_DEPRECATED)
+    list(PREPEND definitions ASIO_STANDALONE)
 else()
     if(TASKWIRE_BUILD_TOOLS)
         message(FATAL_ERROR "The tools need standalone Asio: set TASKWIRE_BUILD_TOOLS=OFF")
     endif()
     list(TRANSFORM definitions PREPEND BOOST_)
+    list(REMOVE_ITEM own_definitions ASIO_NO_DEPRECATED)
+    list(TRANSFORM own_definitions PREPEND BOOST_)
     list(APPEND definitions TASKWIRE_BOOST_ASIO)
     # <asio/X> leads to <boost/asio/X>, so that one text serves both.
     set(bridge ${CMAKE_CURRENT_BINARY_DIR}/bundled)
@@ -39,12 +50,20 @@ namespace asio = boost::asio;
         install(DIRECTORY ${bridge} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/taskwire COMPONENT dev)
     endif()
 endif()
-target_compile_definitions(taskwire_client PUBLIC ${definitions}
-    INTERFACE $<INSTALL_INTERFACE:TASKWIRE_INSTALLED>)
 target_include_directories(taskwire_client SYSTEM PUBLIC
     $<BUILD_INTERFACE:${TASKWIRE_ASIO_INCLUDE_DIR}>)
 
 if(WIN32)
-    target_compile_definitions(taskwire_client PUBLIC _WIN32_WINNT=0x0A00) # Windows 10
+    list(APPEND definitions _WIN32_WINNT=0x0A00) # Windows 10
     target_link_libraries(taskwire_client PUBLIC ws2_32 mswsock bcrypt)
+endif()
+target_compile_definitions(taskwire_client PUBLIC ${definitions} PRIVATE ${own_definitions})
+set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
+
+# Our own programs share the archive's Asio, which saves compile time. It is hidden when installed.
+if(PROJECT_IS_TOP_LEVEL)
+    target_compile_definitions(taskwire_client INTERFACE "$<BUILD_INTERFACE:${own_definitions}>")
+elseif(hide_asio)
+    add_custom_command(TARGET taskwire_client POST_BUILD VERBATIM
+        COMMAND ${hide_asio} $<TARGET_FILE:taskwire_client>)
 endif()

@@ -60,6 +60,7 @@ shared_loop::shared_loop(std::chrono::milliseconds linger)
 void shared_loop::shut_down() {
     if (!thread_.joinable())
         return;
+    const own_handler_cache cache;
     lock();
     end_wait(deputy_);
     unlock();

@@ -13,6 +13,7 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/detail/initiate.hpp>
+#include <taskwire/detail/own_handler_cache.hpp>
 
 namespace taskwire::detail {
 
@@ -77,6 +78,7 @@ class shared_loop {
         void linger() { may_linger_ = true; }
 
       private:
+        own_handler_cache cache_;
         presence presence_;
         shared_loop& loop_;
         bool may_linger_ = false;
