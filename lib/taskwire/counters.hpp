@@ -19,6 +19,7 @@ struct counters {
     std::uint64_t bytes_sent = 0;     ///< of AMQP, without what TLS adds
     std::uint64_t bytes_received = 0;
     std::uint64_t reconnects = 0; ///< connections that were restored
+    std::uint64_t repeated = 0;   ///< outcomes with `may_be_duplicated`
 };
 
 } // namespace taskwire

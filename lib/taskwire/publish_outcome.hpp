@@ -29,6 +29,9 @@ class publish_outcome {
 
     kind what() const { return kind_; }
     bool confirmed() const { return kind_ == kind::confirmed; }
+    /// It was sent again after a loss, so the broker may have it twice: see
+    /// `on_loss::publish_again`.
+    bool may_be_duplicated() const { return may_be_duplicated_; }
     std::error_code code() const { return code_; }
     /// The broker's text or ours, in one line; empty when confirmed.
     const std::string& text() const {
@@ -56,6 +59,7 @@ class publish_outcome {
     }
 
     kind kind_ = kind::unknown;
+    bool may_be_duplicated_ = false;
     std::error_code code_;
     std::shared_ptr<details> details_; ///< shared, so that an outcome is cheap to move
 };

@@ -121,6 +121,8 @@ void producer::on_outcome(std::uint64_t number, const publish_outcome& outcome,
     const tracked_task* const task = ledger_.find_outstanding(number);
     if (task == nullptr)
         return; // it was abandoned
+    if (outcome.may_be_duplicated())
+        report_.on_repeated();
     // While a queue is unavailable, the broker returns or nacks its tasks.
     using kind = publish_outcome::kind;
     if ((outcome.what() == kind::returned || outcome.what() == kind::nacked) &&

@@ -125,6 +125,9 @@ int run_report::finish(const input_loop& input, const result_counts& results) {
         return status;
     if (!input.is_finished())
         log_.info(describe_unread(counts.unsent > 0 ? input.last_kept_line() : input.last_line()));
+    if (repeated_count_ > 0)
+        log_.warning(fmt::format("{} had to be published again, and may run twice",
+                                 count_of(repeated_count_)));
     const auto time_until = [start = *started_at_](clock::time_point end) {
         return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);
     };

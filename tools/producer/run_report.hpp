@@ -26,6 +26,8 @@ class run_report {
     void on_started(std::optional<std::uint64_t> total);
     /// No more confirms are awaited.
     void on_published() { published_at_ = clock::now(); }
+    /// The broker may have a task twice.
+    void on_repeated() { ++repeated_count_; }
 
     // Errors of single tasks. Without -v, only the first ten are printed.
     void on_refused(const bad_record& why);
@@ -65,6 +67,7 @@ class run_report {
     std::optional<rate_meter> rate_; // of settled tasks
     std::uint64_t shown_ = 0;        // tasks settled when progress was shown last
     std::uint64_t task_error_count_ = 0;
+    std::uint64_t repeated_count_ = 0;
 };
 
 } // namespace taskwire::tools::producer

@@ -133,6 +133,11 @@ void channel_core::on_writable() {
         calls_->on_writable();
 }
 
+void channel_core::on_last_write() {
+    if (const auto publisher = publisher_)
+        publisher->stop_probing();
+}
+
 void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {
     reason_ = std::move(reason);
     why_ended_.set({{}, reason_});

@@ -63,6 +63,8 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     void on_flow(bool active);
     /// Publishing may be possible again.
     void on_writable();
+    /// The connection or the process is about to end.
+    void on_last_write();
     void on_closed(std::shared_ptr<const close_reason> reason);
 
   private:

@@ -199,6 +199,12 @@ void publisher_core::cancel(operation_id operation) {
         channel_->cancel(operation);
 }
 
+void publisher_core::stop_probing() {
+    window_.stop_probing();
+    if (window_.next_to_send())
+        send_waiting();
+}
+
 void publisher_core::abandon() {
     ended_ = {errc::channel_closed};
     keeper_ = {};
@@ -248,6 +254,10 @@ TASKWIRE_INLINE void publisher_core::complete(proto::ticket which, publish_outco
     auto& ended = entries_[which];
     if (ended.operation != 0)
         cancellable_.erase(std::exchange(ended.operation, 0));
+    if (ended.message && window_.may_be_duplicated(which)) [[unlikely]] {
+        outcome.may_be_duplicated_ = true;
+        ++queue_->records().counted.repeated;
+    }
     if (ended.message && !outcome.confirmed())
         outcome.keep(std::move(ended.message));
     ended.message = nullptr;
@@ -280,6 +290,19 @@ void publisher_core::ask_for_channel(const std::shared_ptr<channel_core>& after)
     });
 }
 
+void publisher_core::reopen(session& on) {
+    open_confirming(
+        on, 0,
+        [self = shared_from_this()](const failure& what, std::shared_ptr<channel_core> opened) {
+            if (what)
+                self->end(what);
+            else if (self->ended_)
+                opened->release();
+            else
+                self->bind(std::move(opened));
+        });
+}
+
 void publisher_core::on_closed() {
     const auto why = channel_->closed_failure();
     const bool was_unused = window_.is_unused() && !channel_->owner().has_ended();
@@ -289,9 +312,12 @@ void publisher_core::on_closed() {
     tell_outcomes(why.code, text, text);
     if (ended_) // before the channel: its client was closed
         return wake();
-    if (!keeper_.on_unbound || is_closing_ || is_drained_to_close())
+    const bool may_reopen = window_.was_size_refused() && !was_unused && !last->owner().has_ended();
+    if (!(keeper_.on_unbound || may_reopen) || is_closing_ || is_drained_to_close())
         return end(why);
     wake();
+    if (!keeper_.on_unbound)
+        return reopen(last->owner());
     if (was_unused)
         return ask_for_channel(last);
     pause_.reset();

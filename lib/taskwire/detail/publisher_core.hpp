@@ -26,7 +26,8 @@ using outcome_callback = sized_callback<64, publish_outcome&&>;
 
 /// A publisher's bytes and callbacks. Its window decides when a message is sent and how it ends.
 ///
-/// It ends with its channel, unless a client keeps it and binds it to another one.
+/// It ends with its channel, unless a client keeps it and binds it to another one. After an
+/// oversized message it always gets another one.
 /// *Thread safety*: only on the strand.
 class publisher_core : public std::enable_shared_from_this<publisher_core> {
   public:
@@ -72,6 +73,8 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     /// The last handle is gone.
     void release(std::shared_ptr<void> held);
     void cancel(operation_id operation);
+    /// Sends the messages that wait only for a size probe: the connection is about to close.
+    void stop_probing();
     /// There will be no further channel.
     void end(failure why);
     /// Drops waiting handlers uncalled: the io_context is being destroyed.
@@ -111,6 +114,7 @@ class publisher_core : public std::enable_shared_from_this<publisher_core> {
     void expire();
     void leave_silent_channel();
     void ask_for_channel(const std::shared_ptr<channel_core>& after);
+    void reopen(session& on);
     void arm_timer();
 
     std::shared_ptr<completion_queue> queue_;

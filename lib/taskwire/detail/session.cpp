@@ -312,6 +312,9 @@ void session::close(operation_id operation, close_callback done) {
         complete_later(opened_, {reason_->code, reason_});
         finish();
     } else if (state_ == state::running) {
+        for (const auto& each : channels_)
+            if (each)
+                each->on_last_write();
         machine_.close(now());
         after_command();
     }
@@ -348,6 +351,7 @@ void session::wait_processed(close_callback done) {
     for (const auto& channel : std::vector(channels_)) {
         if (!channel)
             continue;
+        channel->on_last_write();
         ++pending->left;
         channel->request(proto::encode_method(round_trip), 0,
                          [channel, count](const failure& what, const proto::event::reply*) {

@@ -1,8 +1,10 @@
 #include <taskwire/proto/publish_window.hpp>
 
 #include <algorithm>
+#include <bit>
 #include <cassert>
 #include <charconv>
+#include <limits>
 #include <string_view>
 #include <utility>
 
@@ -52,6 +54,18 @@ verdict judge(const close_reason& why, bool is_connection_lost) {
     if (names_publish || !is_connection_lost)
         return {blamed::one_of_them, 0, names_publish};
     return {};
+}
+
+/// The lowest limit from `size` on that an administrator is likely to choose: a power of two, or
+/// one significant digit of bytes, KiB or MiB.
+std::size_t next_round_size(std::size_t size) {
+    std::size_t result = std::bit_ceil(size);
+    for (std::size_t step : {1U, 1U << 10U, 1U << 20U}) {
+        while (step <= size / 10)
+            step *= 10;
+        result = std::min(result, (size + step - 1) / step * step);
+    }
+    return result;
 }
 
 } // namespace
@@ -109,7 +123,7 @@ TASKWIRE_INLINE ticket publish_window::open(traits what, time_point now) {
     added.is = what;
     added.deadline = own_time(now) + options_.confirm_timeout;
     added.was_sent = added.was_returned = false;
-    added.losses = 0;
+    added.losses = added.arrivals = 0;
     ++awaited_count_;
     return which;
 }
@@ -119,6 +133,9 @@ TASKWIRE_INLINE void publish_window::note_sent(ticket which, std::uint64_t seque
     auto& each = messages_[which];
     each.where = place::sent;
     each.was_sent = true;
+    ++each.arrivals;
+    if (each.is.size > safe_size_) [[unlikely]]
+        probe_ = sequence;
     sent_bytes_ += each.is.size;
     sent_.open(sequence, which);
 }
@@ -158,9 +175,34 @@ void publish_window::forget(ticket which) {
     free(which);
 }
 
+/// Messages that wait for a probe may also use the room that they would have had in the window.
 bool publish_window::may_wait(std::size_t size) const {
-    return waiting_.count < options_.waiting_count_max &&
-           (waiting_bytes_ == 0 || waiting_bytes_ + size <= options_.waiting_bytes_max);
+    std::size_t count = waiting_.count;
+    std::size_t bytes = waiting_bytes_ + size;
+    if (waits_for_probe(count != 0 ? messages_[waiting_.first].is.size : size) && !sent_.empty()) {
+        const auto beyond = [](std::size_t used, std::size_t room) {
+            return used - std::min(used, room);
+        };
+        bytes = beyond(bytes, beyond(options_.unconfirmed_bytes_max, sent_bytes_));
+        if (bytes == 0 && count + sent_.size() < options_.unconfirmed_count_max)
+            return true;
+        count = beyond(count, beyond(options_.unconfirmed_count_max, sent_.size()));
+    }
+    return count < options_.waiting_count_max &&
+           (waiting_bytes_ == 0 || bytes <= options_.waiting_bytes_max);
+}
+
+/// Sizes in random order need few probes: about the logarithm of their number. Ascending sizes
+/// would all be probes, so later probes vouch for the next round size.
+void publish_window::accept_probe() {
+    constexpr std::size_t exact_count_max = 16;
+    const std::size_t size = messages_[*sent_.find(std::exchange(probe_, 0))].is.size;
+    safe_size_ = ++probe_count_ > exact_count_max ? next_round_size(size) : size;
+}
+
+void publish_window::stop_probing() {
+    probe_ = 0;
+    safe_size_ = std::numeric_limits<std::size_t>::max();
 }
 
 // --- how messages end
@@ -225,6 +267,8 @@ void publish_window::on_settled(std::uint64_t first, std::uint64_t last, bool na
     assert(settled_.first > settled_.last);
     has_answers_ = true;
     settled_ = {first, last, nacked};
+    if (probe_ != 0 && first <= probe_ && probe_ <= last) [[unlikely]]
+        accept_probe();
 }
 
 /// A message that was never sent is refused; the outcome of any other is unknown.
@@ -273,15 +317,24 @@ void publish_window::on_lost(const close_reason& why, bool is_connection_lost, t
     const auto loss = judge(why, is_connection_lost);
     const bool goes_again = loss.whom != blamed::one_of_them && !sends_once();
     const std::uint32_t counted = loss.names_publish || !has_answers_ ? 1 : 0;
+    probe_ = 0;
+    was_size_refused_ = loss.whom == blamed::too_large;
+    if (was_size_refused_)
+        safe_size_ = loss.size_max;
+    else if (is_connection_lost) // the next node may have another limit
+        safe_size_ = std::min(safe_size_, safe_size_min);
+    bool is_discarded = false; // by the broker, as all is from the blamed message on
     auto never_sent = std::exchange(waiting_, {});
     sent_bytes_ = 0;
     while (const auto* first = sent_.front()) {
         const auto which = first->value;
         sent_.close(first->tag);
+        is_discarded = is_discarded || loss.blames(messages_[which].is);
         if (!leave(which))
             continue;
         auto& each = messages_[which];
         each.losses += counted;
+        each.arrivals -= is_discarded ? 1 : 0;
         if (loss.blames(each.is))
             finish(which, outcome::refused);
         else if (goes_again && each.losses <= options_.republish_max)
@@ -313,6 +366,8 @@ void publish_window::on_deadline(time_point now) {
         if (messages_[which].deadline > own)
             break;
         unexpired_from_ = next->tag + 1;
+        if (next->tag == probe_)
+            probe_ = 0;
         if (messages_[which].where == place::sent)
             cancel(which);
     }

@@ -67,6 +67,10 @@ using ticket = std::uint32_t;
 /// unconfirmed ones again, before those never sent; but no message that the broker blames for the
 /// loss, and none without end: see `republish_max`. Each message ends once.
 ///
+/// A broker closes the channel for a message above its size limit, and drops the confirms of the
+/// others. It does not announce that limit. So a message that is larger than all that the broker
+/// has accepted is a *probe*: it is in flight alone.
+///
 /// - *in*: `on_opened`, `on_returned`, `on_settled`, `on_lost`, `on_deadline` tell what happened;
 /// - *do*: `add`, `add_sent`, `sent`, `forget`, `cancel`, `end` say what the user wants and what
 ///   the owner did;
@@ -116,6 +120,8 @@ class publish_window {
     void cancel(ticket which);
     /// There will be no further channel.
     void end();
+    /// The connection is about to close: messages no longer wait because of their size.
+    void stop_probing();
 
     // out
     std::optional<ended> poll();
@@ -142,12 +148,19 @@ class publish_window {
     }
     /// Has the present channel taken no message yet?
     bool is_unused() const { return sent_.empty() && !has_answers_; }
+    /// Has the last channel closed because a message was too large?
+    bool was_size_refused() const { return was_size_refused_; }
+    /// Was a message sent again although the broker may have had it? Valid until the ticket is
+    /// reused.
+    bool may_be_duplicated(ticket which) const { return messages_[which].arrivals > 1; }
     std::size_t unconfirmed_count() const { return sent_.size(); }
     /// Messages without an outcome.
     std::size_t awaited_count() const { return awaited_count_; }
 
   private:
     static constexpr ticket none = ~ticket{0};
+    /// No broker has a lower limit in practice.
+    static constexpr std::size_t safe_size_min = 4096;
 
     enum class place : std::uint8_t {
         nowhere,   ///< the ticket is free, or will be after `poll`
@@ -165,7 +178,8 @@ class publish_window {
         outcome what{};
         bool was_sent = false; ///< on this channel or an earlier one
         bool was_returned = false;
-        std::uint32_t losses = 0; ///< that it may have caused
+        std::uint32_t losses = 0;   ///< that it may have caused
+        std::uint32_t arrivals = 0; ///< how often the broker may have taken it
     };
     /// Sequence numbers that the broker has answered and `poll` has yet to report.
     struct answered {
@@ -183,8 +197,11 @@ class publish_window {
     bool has_room(std::size_t size) const {
         return sent_.empty() || // a message above the limits goes out alone
                (sent_.size() < options_.unconfirmed_count_max &&
-                sent_bytes_ + size <= options_.unconfirmed_bytes_max);
+                sent_bytes_ + size <= options_.unconfirmed_bytes_max &&
+                (!waits_for_probe(size) || is_overdue()));
     }
+    bool waits_for_probe(std::size_t size) const { return probe_ != 0 || size > safe_size_; }
+    void accept_probe();
     void append(list& to, ticket which);
     void remove(list& from, ticket which);
     void free(ticket which);
@@ -211,6 +228,10 @@ class publish_window {
     list ended_;         ///< for `poll`
     ticket free_ = none; ///< the first free one; the last used is still in the cache
     std::size_t awaited_count_ = 0;
+    std::size_t safe_size_ = safe_size_min; ///< a larger message is a probe
+    std::uint64_t probe_ = 0;               ///< the sequence number of the one in flight, or 0
+    std::size_t probe_count_ = 0;           ///< that were accepted
+    bool was_size_refused_ = false;
     bool is_open_ = false;
     bool has_answers_ = false; ///< the broker has answered on the present channel
     time_point lost_at_{};     ///< when the last channel was lost
