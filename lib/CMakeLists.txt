@@ -19,6 +19,7 @@ set(client_sources
     taskwire/detail/blocking_context.cpp
     taskwire/detail/callback_thread.cpp
     taskwire/detail/channel_core.cpp
+    taskwire/detail/client_certificate.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
     taskwire/detail/client_restoring.cpp
@@ -36,6 +37,7 @@ set(client_sources
     taskwire/detail/rpc_core.cpp
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp
+    taskwire/detail/session_credentials.cpp
     taskwire/detail/session_routing.cpp
     taskwire/detail/shared_loop.cpp
     taskwire/detail/signal_watch.cpp

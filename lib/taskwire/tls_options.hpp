@@ -10,7 +10,7 @@ namespace taskwire {
 /// the system's trust store, by the endpoint's host name or IP address; they need TLS 1.2 or newer.
 ///
 /// Files are PEM. They are read for every connection, so the next one uses a renewed certificate.
-/// Every copy wipes its passphrase when it is destroyed.
+/// Every copy wipes its key and passphrase when it is destroyed.
 struct tls_options {
     std::string ca_file{};          ///< trusted certificates, instead of the system's
     std::string ca_directory{};     ///< likewise, named by hash (`openssl rehash`)
@@ -25,7 +25,14 @@ struct tls_options {
     /// Accepts any server. Anybody between it and us can then read and change everything.
     bool insecure_no_verification = false;
 
-    ~tls_options() { proto::wipe(key_passphrase); }
+    std::string certificate_pem{}; ///< used in place of the contents of `certificate_file`
+    std::string key_pem{};         ///< likewise for `key_file`
+
+    ~tls_options() {
+        proto::wipe(key_passphrase);
+        proto::wipe(certificate_pem); // it may include the key
+        proto::wipe(key_pem);
+    }
 };
 
 } // namespace taskwire

@@ -78,7 +78,7 @@ void blocking_context::shut_down(time_point deadline, bool is_exiting) {
     is_shutting_down_ = true;
     {
         const shared_loop::visit locked{loop};
-        on_credentials_.reset();
+        on_credentials_ = {};
     }
     callbacks.finish(deadline, is_exiting);
     loop.shut_down();
@@ -114,7 +114,7 @@ void blocking_context::fetch_credentials(credentials_provider provider, proto::c
                                          credentials_callback done) {
     if (is_shutting_down_)
         return;
-    on_credentials_ = std::move(done);
+    on_credentials_.extend() = std::move(done);
     callbacks.post([this, ask = std::move(provider), fetched = std::move(defaults)]() mutable {
         if (is_shutting_down_)
             return;
@@ -132,8 +132,8 @@ void blocking_context::fetch_credentials(credentials_provider provider, proto::c
 void blocking_context::complete_credentials(std::error_code fault,
                                             const proto::credentials& fetched) {
     const shared_loop::visit locked{loop};
-    if (on_credentials_)
-        on_credentials_(fault, fetched);
+    if (!on_credentials_.empty())
+        on_credentials_.pop_front()(fault, fetched);
 }
 
 void blocking_context::run_dial(callback<> job) {

@@ -33,7 +33,7 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     void request_stop();
     bool stop_requested() const;
 
-    /// Calls the provider, then `done` under the lock. One request at a time. Needs the lock.
+    /// Calls the provider, then `done` under the lock. Needs the lock.
     void fetch_credentials(credentials_provider provider, proto::credentials defaults,
                            credentials_callback done);
     /// Runs a job that calls `connect_options::dial`.
@@ -53,8 +53,8 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     void after_callback(const std::exception_ptr& thrown);
     void complete_credentials(std::error_code fault, const proto::credentials& fetched);
 
-    credentials_callback on_credentials_; ///< needs the loop's lock
-    bool is_stop_pending_ = false;        ///< only on the callback thread
+    proto::ring<credentials_callback> on_credentials_; ///< needs the loop's lock
+    bool is_stop_pending_ = false;                     ///< only on the callback thread
     std::atomic<bool> is_shutting_down_ = false;
 };
 

@@ -81,6 +81,7 @@ void client_core::on_action(const recovery_action::connect& action) {
     auto options = options_.connect;
     options.endpoints = {options_.connect.endpoints[action.endpoint]};
     options.protocol.credentials.password = secret_.begin_login();
+    options.tls = certificate_.begin_login(options.tls);
     session_ = std::make_shared<session>(queue_, std::move(options), host_);
     session_->start(next_operation(), [self = running(), of = session_](const failure& what) {
         if (self->session_ == of)
@@ -89,6 +90,10 @@ void client_core::on_action(const recovery_action::connect& action) {
 }
 
 void client_core::on_attempted(const failure& what) {
+    if (certificate_.end_login(what.code) && !has_ended()) {
+        log(*queue_, log_level::warning, "trying the previous client certificate");
+        return on_action(recovery_action::connect{endpoint_});
+    }
     if (!what || what.code == errc::login_refused)
         secret_.end_login(!what);
     if (what) {

@@ -11,6 +11,7 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/client_options.hpp>
+#include <taskwire/detail/client_certificate.hpp>
 #include <taskwire/detail/consumer_core.hpp>
 #include <taskwire/detail/loops.hpp>
 #include <taskwire/detail/publisher_core.hpp>
@@ -157,6 +158,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     client_options options_;
     blocking_context* host_; ///< null: callbacks run on the strand
     proto::login_secret secret_;
+    client_certificate certificate_;
     proto::recovery recovery_;
     proto::topology topology_;
     asio::steady_timer timer_;

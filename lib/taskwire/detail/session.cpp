@@ -31,6 +31,7 @@ session::session(std::shared_ptr<completion_queue> queue, connect_options option
       host_(host),
       stream_(get_strand()),
       timer_(get_strand()),
+      renewal_timer_(get_strand()),
       machine_(new_machine()) {}
 
 /// The io_context is being destroyed: drops the waiting handlers, which own handles on this
@@ -213,6 +214,7 @@ void session::finish() {
     assert(reason_ != nullptr);
     state_ = state::finished;
     timer_.cancel();
+    renewal_timer_.cancel();
     stop_connecting();
     stream_.close();
     write_waiters_.complete_all({});

@@ -130,6 +130,13 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void stop_connecting();
     proto::connection new_machine() const;
 
+    // session_credentials.cpp: the credentials provider
+    void ask_provider(callback<std::error_code, const proto::credentials&> done);
+    void renew_before_expiry();
+    void renew_after(duration pause);
+    void on_renewal(std::error_code fault, const proto::credentials& fetched);
+    void end_renewal(const failure& what);
+
     // session.cpp: the three loops
     /// The pointer that handlers of its loops hold.
     std::shared_ptr<session> running() { return loops_.hold(*this); }
@@ -199,6 +206,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     blocking_context* host_; ///< null: callbacks run on the strand
     stream stream_;
     asio::steady_timer timer_;
+    asio::steady_timer renewal_timer_;
+    time_point renewable_from_{}; ///< `never` during a renewal
     proto::connection machine_;
 
     loops<session> loops_;

@@ -1,6 +1,5 @@
 #include <taskwire/detail/session.hpp>
 
-#include <taskwire/detail/blocking_context.hpp>
 #include <taskwire/detail/connector.hpp>
 
 /// From a list of endpoints to a login.
@@ -82,17 +81,12 @@ void session::move_on_when_idle() {
 }
 
 void session::log_in() {
-    const auto& provider = options_.credentials_provider;
-    if (!provider)
+    if (!options_.credentials_provider)
         return on_credentials({});
-    if (host_ == nullptr)
-        return on_credentials(provider(options_.protocol.credentials));
-    host_->fetch_credentials(
-        provider, options_.protocol.credentials,
-        [self = running()](std::error_code fault, const proto::credentials& fetched) {
-            self->options_.protocol.credentials = fetched;
-            self->on_credentials(fault);
-        });
+    ask_provider([self = running()](std::error_code fault, const proto::credentials& fetched) {
+        self->options_.protocol.credentials = fetched;
+        self->on_credentials(fault);
+    });
 }
 
 void session::on_credentials(std::error_code fault) {

@@ -1,5 +1,6 @@
 #include <taskwire/detail/channel_core.hpp>
 #include <taskwire/detail/session.hpp>
+#include <taskwire/proto/refusal.hpp>
 
 #include <chrono>
 #include <utility>
@@ -22,6 +23,7 @@ channel_core* session::find(proto::channel_id where) const {
 void session::on_event(const proto::event::opened&) {
     log(queue(), log_level::info, "connected");
     proto::wipe(options_.protocol.credentials.password);
+    renew_before_expiry();
     complete_later(opened_, {});
 }
 
@@ -116,6 +118,8 @@ void session::tell_writable() {
 void session::on_event(const proto::event::channel_closed& closed) {
     if (find(closed.channel) == nullptr)
         return;
+    if (proto::is_token_expired(*closed.reason))
+        renew_after({});
     const auto core = std::exchange(channels_[closed.channel.number], nullptr);
     core->on_closed(std::make_shared<const close_reason>(*closed.reason));
     if (!has_ended())

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdlib>
 #include <fstream>
+#include <memory>
 
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -105,21 +106,64 @@ diagnosis check_revocation(SSL_CTX* context, const std::string& path) {
     return {};
 }
 
-diagnosis show(SSL_CTX* context, const tls_options& options) {
-    const auto& key = options.key_file.empty() ? options.certificate_file : options.key_file;
-    SSL_CTX_set_default_passwd_cb(context, give_passphrase);
-    SSL_CTX_set_default_passwd_cb_userdata(context, const_cast<tls_options*>(&options));
-    diagnosis fault;
-    if (SSL_CTX_use_certificate_chain_file(context, options.certificate_file.c_str()) != 1)
-        fault =
-            refused("cannot read the client certificate from '" + options.certificate_file + "'");
-    else if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
-        fault = refused("wrong passphrase, or cannot read the private key from '" + key + "'");
-    else if (SSL_CTX_check_private_key(context) != 1)
-        fault = refused("the key in '" + key + "' belongs to another certificate");
-    SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
-    SSL_CTX_set_default_passwd_cb(context, nullptr);
-    return fault;
+/// PEM text, or else the file that has it.
+struct pem_source {
+    const std::string& text;
+    const std::string& file;
+    const char* option;
+
+    bool empty() const { return text.empty() && file.empty(); }
+    std::string name() const { return file.empty() ? option : "'" + file + "'"; }
+    std::unique_ptr<BIO, decltype(&BIO_free)> open() const {
+        return {text.empty() ? BIO_new_file(file.c_str(), "r")
+                             : BIO_new_mem_buf(text.data(), static_cast<int>(text.size())),
+                BIO_free};
+    }
+};
+
+bool use_chain(SSL_CTX* context, BIO* from, void* options) {
+    using certificate = std::unique_ptr<X509, decltype(&X509_free)>;
+    if (from == nullptr)
+        return false;
+    const auto next = [&] {
+        return certificate{PEM_read_bio_X509_AUX(from, nullptr, give_passphrase, options),
+                           X509_free};
+    };
+    if (const auto own = next(); !own || SSL_CTX_use_certificate(context, own.get()) != 1)
+        return false;
+    while (const auto issuer = next())
+        if (SSL_CTX_add1_chain_cert(context, issuer.get()) != 1)
+            return false;
+    if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) // which is the regular end
+        return false;
+    ERR_clear_error();
+    return true;
+}
+
+bool use_key(SSL_CTX* context, BIO* from, void* options) {
+    if (from == nullptr)
+        return false;
+    const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key{
+        PEM_read_bio_PrivateKey(from, nullptr, give_passphrase, options), EVP_PKEY_free};
+    return key && SSL_CTX_use_PrivateKey(context, key.get()) == 1;
+}
+
+diagnosis use_client_certificate(SSL_CTX* context, const tls_options& options) {
+    const pem_source chain{options.certificate_pem, options.certificate_file, "certificate_pem"};
+    const pem_source separate_key{options.key_pem, options.key_file, "key_pem"};
+    const pem_source& key = separate_key.empty() ? chain : separate_key;
+    if (key.empty())
+        return {};
+    if (chain.empty())
+        return {errc::tls_options_refused, "a private key is given without a certificate"};
+    auto* const for_passphrase = const_cast<tls_options*>(&options);
+    if (!use_chain(context, chain.open().get(), for_passphrase))
+        return refused("cannot read the client certificate from " + chain.name());
+    if (!use_key(context, key.open().get(), for_passphrase))
+        return refused("wrong passphrase, or cannot read the private key from " + key.name());
+    if (SSL_CTX_check_private_key(context) != 1)
+        return refused("the key in " + key.name() + " belongs to another certificate");
+    return {};
 }
 
 } // namespace
@@ -136,11 +180,7 @@ diagnosis configure(asio::ssl::context& context, const tls_options& options) {
             if (auto fault = check_revocation(native, options.crl_file))
                 return fault;
     }
-    if (!options.certificate_file.empty())
-        return show(native, options);
-    if (!options.key_file.empty())
-        return {errc::tls_options_refused, "a private key is given without a certificate"};
-    return {};
+    return use_client_certificate(native, options);
 }
 
 } // namespace taskwire::detail

@@ -82,6 +82,12 @@ bool may_pass_when_restoring(const close_reason& why) {
            is_away_answer(why);
 }
 
+/// Long names can push the backend's own words out of the text.
+bool is_token_expired(const close_reason& why) {
+    return why.code == reply_code::access_refused &&
+           (says(why, "token has expired") || (says(why, "backend") && why.text.ends_with("...")));
+}
+
 bool is_blamed_on_us(const close_reason& why) {
     return why.by_peer && why.method != method_id{};
 }

@@ -36,6 +36,10 @@ bool is_away_answer(const close_reason& why);
 /// so that the request times out before.
 bool may_pass_when_restoring(const close_reason& why);
 
+/// Was a channel closed because the token of its connection has expired? RabbitMQ 4.3 closes the
+/// connection instead.
+bool is_token_expired(const close_reason& why);
+
 /// Did the broker end the connection because of a method that we sent? The same method would end
 /// the next one, too.
 bool is_blamed_on_us(const close_reason& why);

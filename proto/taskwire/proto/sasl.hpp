@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -15,6 +17,8 @@ void wipe(std::string& secret) noexcept;
 struct credentials {
     std::string user = "guest";
     std::string password = "guest"; ///< or a token
+    /// If a `credentials_provider` sets this, it is asked for a new secret before then.
+    std::optional<std::chrono::system_clock::time_point> expires_at{};
 
     ~credentials() { wipe(password); }
 };

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <optional>
+#include <system_error>
+
+#include <taskwire/tls_options.hpp>
+
+namespace taskwire::detail {
+
+/// Chooses the certificate and key of a client's next login. Their files are read each time. If
+/// those fail, as in the middle of a rotation, the pair that has last logged in is tried.
+class client_certificate {
+  public:
+    /// Returns the options with that pair in memory.
+    const tls_options& begin_login(const tls_options& configured);
+    /// Returns true if the attempt should be repeated at once, with the earlier pair.
+    bool end_login(std::error_code fault);
+
+  private:
+    tls_options tried_;
+    std::optional<tls_options> accepted_;
+    bool falls_back_ = false;
+};
+
+} // namespace taskwire::detail
