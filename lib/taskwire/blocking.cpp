@@ -246,6 +246,8 @@ struct client::state : detail::blocking_owner {
     /// The core closes when its publishers and consumers have.
     void close_until(time_point deadline) {
         const shared_loop::visit locked{context->loop};
+        if (!held)
+            return;
         const auto closing = std::exchange(held, {}).core();
         if (!is_open)
             return;

@@ -11,6 +11,12 @@
 
 namespace taskwire {
 
+/// The values of the property `delivery_mode`.
+namespace delivery_mode {
+inline constexpr std::uint8_t transient = 1;
+inline constexpr std::uint8_t persistent = 2; ///< a durable queue keeps it through a restart
+} // namespace delivery_mode
+
 /// What is needed to settle a delivery: its tag and its channel.
 struct delivery_id {
     proto::channel_id channel;

@@ -15,12 +15,11 @@ struct blocking_state {
     std::shared_ptr<blocking_context> context;
 };
 
-/// Throws if a handle is default-constructed or moved from.
+/// Throws if a handle is default-constructed, moved from, or inherited through fork.
 template <class State>
 State& require_state(const std::shared_ptr<State>& state) {
-    if (!state) [[unlikely]]
-        throw error{failure_with(make_error_code(std::errc::invalid_argument),
-                                 "the blocking handle is empty; assign an open one to it first")};
+    if (!state || state->context->origin.is_inherited()) [[unlikely]]
+        throw_unusable_handle(!state);
     return *state;
 }
 

@@ -60,8 +60,9 @@ class blocking_context::dial_executor {
 blocking_context::blocking_context(const blocking::timing& times)
     : loop(std::clamp<std::chrono::milliseconds>(times.linger, std::chrono::milliseconds{1},
                                                  std::chrono::hours{24})),
-      call_timeout(times.call_timeout),
-      process(process_id()) {}
+      call_timeout(times.call_timeout) {
+    process_mark::watch_forks();
+}
 
 client_options blocking_context::adopt_callbacks(client_options options) {
     auto& connect = options.connect;

@@ -7,6 +7,7 @@
 
 #include <taskwire/blocking.hpp>
 #include <taskwire/detail/callback_thread.hpp>
+#include <taskwire/detail/process.hpp>
 #include <taskwire/detail/shared_loop.hpp>
 
 namespace taskwire::detail {
@@ -45,7 +46,7 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     shared_loop loop;
     callback_thread callbacks;
     const std::chrono::milliseconds call_timeout;
-    const long process; ///< that has created it
+    const process_mark origin{};
 
   private:
     class dial_executor;

@@ -20,7 +20,7 @@ template <class State, class... Arguments>
 std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
     return {new State{std::forward<Arguments>(arguments)...}, [](const State* state) {
                 const cancellation_deferred uninterrupted;
-                if (state->context->process == process_id() && !state->context->loop.is_entered())
+                if (!state->context->origin.is_inherited() && !state->context->loop.is_entered())
                     delete state;
             }};
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <taskwire/asio.hpp>
+#include <taskwire/detail/process.hpp>
 
 namespace taskwire::detail {
 
@@ -16,21 +17,30 @@ class handle {
     handle() = default;
     explicit handle(std::shared_ptr<Core> of, std::shared_ptr<void> above = {})
         : core_(std::move(of)),
-          guard_(nullptr, [weak = std::weak_ptr{core_}, held = std::move(above)](std::nullptr_t) {
-              if (auto strong = weak.lock())
+          guard_(nullptr, [weak = std::weak_ptr{core_}, held = std::move(above),
+                           origin = process_mark{}](std::nullptr_t) {
+              if (auto strong = weak.lock(); strong && !origin.is_inherited())
                   asio::post(strong->get_strand(), [strong, held] { strong->release(held); });
-          }) {}
+          }) {
+        process_mark::watch_forks();
+    }
     handle(const handle&) = default;
     handle(handle&&) noexcept = default;
     /// The old guard must go before its core, or it finds nothing to release.
     handle& operator=(handle other) noexcept {
         core_.swap(other.core_);
         guard_.swap(other.guard_);
+        origin_ = other.origin_;
         return *this;
     }
     ~handle() = default;
 
-    const std::shared_ptr<Core>& core() const { return core_; }
+    /// Throws if the handle is empty, or was inherited through fork.
+    const std::shared_ptr<Core>& core() const {
+        if (!core_ || origin_.is_inherited()) [[unlikely]]
+            throw_unusable_handle(!core_);
+        return core_;
+    }
     /// Keeps the core open; shared by all copies and by handles on what depends on it.
     const std::shared_ptr<void>& guard() const { return guard_; }
     explicit operator bool() const { return core_ != nullptr; }
@@ -38,6 +48,7 @@ class handle {
   private:
     std::shared_ptr<Core> core_;
     std::shared_ptr<void> guard_;
+    process_mark origin_;
 };
 
 } // namespace taskwire::detail

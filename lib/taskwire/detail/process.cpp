@@ -10,6 +10,8 @@
 #include <mutex>
 #include <vector>
 
+#include <taskwire/failure.hpp>
+
 namespace taskwire::detail {
 
 #if defined(_WIN32)
@@ -19,6 +21,7 @@ signals_blocked::~signals_blocked() = default;
 cancellation_deferred::cancellation_deferred() = default;
 cancellation_deferred::~cancellation_deferred() = default;
 void cancellation_deferred::cancellation_point() const {}
+void process_mark::watch_forks() {}
 
 long process_id() {
     return 0; // there is no fork
@@ -58,7 +61,21 @@ long process_id() {
     return ::getpid();
 }
 
+void process_mark::watch_forks() {
+    [[maybe_unused]] static const int registered =
+        pthread_atfork(nullptr, nullptr, [] { ++fork_depth_; });
+}
+
 #endif
+
+unsigned process_mark::fork_depth_ = 0;
+
+void throw_unusable_handle(bool is_empty) {
+    throw error{failure_with(
+        make_error_code(std::errc::invalid_argument),
+        is_empty ? "the handle is empty; assign an open one to it first"
+                 : "the handle was inherited through fork; open a new client in the child")};
+}
 
 namespace {
 

@@ -45,6 +45,22 @@ class cancellation_deferred {
 /// Differs in a forked child. Async-signal-safe.
 long process_id();
 
+/// Remembers the process that has created it. Unlike `process_id`, checking makes no system call.
+class process_mark {
+  public:
+    /// True in a forked child.
+    bool is_inherited() const { return depth_ != fork_depth_; }
+    /// Call it before a mark is relied on.
+    static void watch_forks();
+
+  private:
+    static unsigned fork_depth_; ///< changes only in a new child, which has one thread
+    unsigned depth_ = fork_depth_;
+};
+
+/// Throws the error for a handle that is empty, or else inherited.
+[[noreturn]] void throw_unusable_handle(bool is_empty);
+
 /// This process's instance of `T`, which is never destroyed. A forked child gets a new one: the
 /// inherited one describes the parent, and its mutex may be locked.
 template <class T>
