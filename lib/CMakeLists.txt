@@ -19,7 +19,6 @@ set(client_sources
     taskwire/detail/blocking_context.cpp
     taskwire/detail/callback_thread.cpp
     taskwire/detail/channel_core.cpp
-    taskwire/detail/client_certificate.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
     taskwire/detail/client_restoring.cpp
@@ -30,6 +29,7 @@ set(client_sources
     taskwire/detail/consumer_life.cpp
     taskwire/detail/handler_pool.cpp
     taskwire/detail/handler_pool_settling.cpp
+    taskwire/detail/login_certificate.cpp
     taskwire/detail/process.cpp
     taskwire/detail/publisher_core.cpp
     taskwire/detail/records.cpp
@@ -56,6 +56,7 @@ set(task_format_sources
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
 )
+set(reply_sources taskwire/detail/reply_queues.cpp)
 set(work_queue_sources
     taskwire/task.cpp
     taskwire/work_queue.cpp
@@ -63,10 +64,11 @@ set(work_queue_sources
     taskwire/detail/work_queue_core.cpp
     taskwire/detail/work_queue_topology.cpp
 )
-add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${work_queue_sources})
+add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources}
+    ${work_queue_sources})
 # A unity build keeps these parts in separate objects, so a program links only those that it uses.
 set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(part IN ITEMS client task_format work_queue)
+foreach(part IN ITEMS client task_format reply work_queue)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 add_library(taskwire::client ALIAS taskwire_client)

@@ -19,15 +19,20 @@
 #include <taskwire/publisher_options.hpp>
 #include <taskwire/rpc_options.hpp>
 #include <taskwire/settle_result.hpp>
+#include <taskwire/task.hpp>
 
 namespace taskwire::detail {
 struct blocking_owner;
-}
+struct blocking_state;
+struct blocking_task;
+struct task_request;
+} // namespace taskwire::detail
 
 /// The client for ordinary threads: a call returns its result, and there is no event loop to run.
 ///
 /// *Lifetimes*: handles are cheap to copy, and keep their client open. Arguments need to live only
 /// for the call. A default-constructed handle is empty and converts to false; its calls throw.
+/// So do those of a handle that was inherited through fork.
 /// *Thread safety*: any number of threads may use a handle at once.
 /// *Errors*: calls throw `taskwire::error`; at the end of their time with errc::request_timed_out,
 /// after which the broker may still do what was asked.
@@ -222,7 +227,8 @@ class client {
     /// has its default effect. So has any signal in a forked child.
     void stop_on_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}) const;
 
-    /// Closes in good order and for good; calls that wait in other threads end.
+    /// Closes in good order and for good; calls that wait in other threads end. It first submits
+    /// the started tasks of its work queues, and throws if one of them fails.
     void close(timeout within = {}) const;
 
   private:
@@ -230,6 +236,64 @@ class client {
     struct state;
     std::shared_ptr<const detail::blocking_owner> shared_state() const;
     std::string reply_to(proto::encoded_method method, timeout within) const;
+
+    std::shared_ptr<state> state_;
+};
+
+/// A submit or a call that is in flight. It keeps its work queue open.
+template <class Result>
+class [[nodiscard]] pending {
+  public:
+    pending() = default;
+    explicit operator bool() const { return task_ != nullptr; }
+
+    /// Waits until the operation has ended, and returns its result or throws its error. It may be
+    /// called again.
+    Result get() const;
+    /// True if `get` would not wait.
+    [[nodiscard]] bool is_ready() const;
+    /// Waits for at most that long, and returns `is_ready`. The operation goes on.
+    [[nodiscard]] bool wait_for(std::chrono::milliseconds longest) const;
+    /// Ends the operation, unless it has ended: `get` then throws std::errc::operation_canceled. A
+    /// task that was already sent can still run.
+    void cancel() const;
+
+  private:
+    friend class work_queue;
+
+    std::shared_ptr<const detail::blocking_state> queue_;
+    std::shared_ptr<detail::blocking_task> task_;
+};
+
+/// Like `taskwire::work_queue`, for ordinary threads. It closes when the last handle and the last
+/// `pending` are gone.
+class work_queue {
+  public:
+    work_queue() = default;
+    explicit operator bool() const { return state_ != nullptr; }
+
+    /// Checks that the queue exists, or creates it.
+    [[nodiscard]] static work_queue open(const client& on, std::string_view name,
+                                         const work_queue_options& options = {});
+
+    /// Returns the task's id when the broker has confirmed it.
+    std::string submit(std::string_view body, const task_options& options = {}) const;
+    /// Submits a task and waits for its result. A task that has failed is a result, not an error.
+    [[nodiscard]] task_result call(std::string_view body, const task_options& options = {}) const;
+
+    /// The same without waiting for the end, so that one thread can have many tasks in flight. They
+    /// wait for room at the default limits of `work_queue_options`, within the task's timeout.
+    pending<std::string> start_submit(std::string_view body,
+                                      const task_options& options = {}) const;
+    pending<task_result> start_call(std::string_view body, const task_options& options = {}) const;
+
+    /// Fails the calls in flight, waits for the submits, and deletes the reply queue.
+    void close(timeout within = {}) const;
+
+  private:
+    struct state;
+    template <class Result>
+    pending<Result> start(detail::task_request request) const;
 
     std::shared_ptr<state> state_;
 };

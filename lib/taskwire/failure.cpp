@@ -1,4 +1,5 @@
 #include <taskwire/failure.hpp>
+#include <taskwire/proto/refusal.hpp>
 
 namespace taskwire {
 
@@ -42,6 +43,17 @@ std::string detail::what_of(const std::exception_ptr& thrown) {
     } catch (...) {
         return "an exception that is not a std::exception";
     }
+}
+
+bool detail::is_outage(const failure& answer) {
+    if (!answer || answer.code == errc::name_refused || answer.code == errc::channels_exhausted)
+        return false;
+    const close_reason why = reason_of(answer);
+    const bool is_refusal = answer.is_cause || why.code == reply_code::access_refused ||
+                            why.code == reply_code::not_found ||
+                            why.code == reply_code::resource_locked ||
+                            why.code == reply_code::precondition_failed;
+    return !is_refusal || proto::is_away_answer(why);
 }
 
 } // namespace taskwire

@@ -50,6 +50,8 @@ namespace detail {
 std::exception_ptr to_exception(const failure& what);
 /// A failure with a text of ours.
 failure failure_with(std::error_code code, std::string text);
+/// True if a request has failed only because the broker or the queue is unavailable.
+bool is_outage(const failure& answer);
 /// The text of an exception of any type.
 std::string what_of(const std::exception_ptr& thrown);
 } // namespace detail

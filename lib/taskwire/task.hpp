@@ -21,7 +21,8 @@ struct work_queue_options {
     queue_type type = queue_type::quorum; ///< of a queue that is created
     /// For `open`, and for each task that has no timeout of its own.
     std::chrono::milliseconds timeout{30'000};
-    /// Submits and calls that have not ended; a further one fails with errc::window_full.
+    /// Submits and calls that have not ended; a further one fails with errc::window_full. If this
+    /// is left at its default, the blocking API waits for room instead.
     std::size_t task_count_max = 100'000;
     /// The same for the bytes of bodies that are not confirmed yet. One body may have any size.
     std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;

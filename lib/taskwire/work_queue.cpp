@@ -8,6 +8,8 @@ namespace taskwire::detail {
 
 /// Shared by a `pending` and the callback of its operation. Needs the loop's lock.
 struct blocking_task {
+    work_queue_core* core = nullptr;
+    operation_id operation = next_operation();
     bool has_ended = false;
     failure fault;
     task_result result;
@@ -46,6 +48,25 @@ bool pending<Result>::is_ready() const {
     return task_->has_ended;
 }
 
+template <class Result>
+bool pending<Result>::wait_for(std::chrono::milliseconds longest) const {
+    detail::blocking_call locked{queue_, longest};
+    const auto task = task_;
+    if (!task->has_ended)
+        locked.await(task->waiting, std::bind_front(&detail::waiters<>::add, &task->waiting),
+                     [](const failure&) {});
+    return task->has_ended;
+}
+
+template <class Result>
+void pending<Result>::cancel() const {
+    const detail::blocking_call locked{queue_};
+    if (task_->has_ended)
+        return;
+    task_->core->cancel(task_->operation);
+    task_->fault.code = make_error_code(std::errc::operation_canceled); // in place of Asio's
+}
+
 template class pending<std::string>;
 template class pending<task_result>;
 
@@ -77,15 +98,22 @@ pending<Result> work_queue::start(detail::task_request request) const {
     pending<Result> started;
     started.queue_ = state_;
     started.task_ = std::make_shared<detail::blocking_task>();
-    detail::blocking_call locked{state_};
+    detail::blocking_call locked{state_, until_it_ends};
     locked.linger();
-    state_->core().start(std::move(request), 0,
-                         [task = started.task_](const failure& what, task_result&& result) {
-                             task->has_ended = true;
-                             task->fault = what;
-                             task->result = std::move(result);
-                             task->waiting.complete_all({});
-                         });
+    auto& core = state_->core();
+    started.task_->core = &core;
+    core.start(
+        std::move(request), started.task_->operation,
+        [task = started.task_](const failure& what, task_result&& result) {
+            task->has_ended = true;
+            task->fault = what;
+            task->result = std::move(result);
+            task->waiting.complete_all({});
+        },
+        /*waits_for_room=*/true);
+    while (!started.task_->has_ended && core.is_overfull())
+        locked.demand("room", core,
+                      std::bind_front(&detail::work_queue_core::wait_progress, &core));
     return started;
 }
 

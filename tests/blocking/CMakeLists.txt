@@ -3,10 +3,10 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 
-add_executable(blocking_test broker_test.cpp process_test.cpp scripted_test.cpp work_queue_test.cpp
-    writes_test.cpp)
+add_executable(blocking_test broker_test.cpp credentials_test.cpp process_test.cpp scripted_test.cpp
+    work_queue_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
-taskwire_add_test(blocking.scripted fast COMMAND blocking_test --test-suite=scripted)
+taskwire_add_test(blocking.scripted fast CERTIFICATES COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
     taskwire_add_test(blocking.process fast CERTIFICATES COMMAND blocking_test --test-suite=process)
 endif()

@@ -162,6 +162,21 @@ TEST_CASE("a signal for a forked child ends the child, and does not stop the par
     CHECK(!with.near->stop_requested());
 }
 
+TEST_CASE("an inherited handle throws when it is used, but not when it is destroyed") {
+    played with;
+    auto consumer = with.open_consumer();
+    const pid_t child = ::fork();
+    if (child == 0) {
+        const bool throws = says(thrown_by([&] { return consumer.next_within(1ms); }), "fork");
+        consumer = {};
+        with.near.reset();
+        ::_exit(throws ? 0 : 1);
+    }
+    CHECK(status_of(child) == 0);
+    with.deliver(1, "next");
+    CHECK(consumer.next().has_value());
+}
+
 TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none along") {
     played with{no_deputy};
     const auto consumer = with.open_consumer();

@@ -15,7 +15,7 @@ namespace {
 
 struct with_work_queue {
     ~with_work_queue() {
-        for (const char* suffix : {"", ".retry.1000", ".retry.high.1000"})
+        for (const char* suffix : {"", ".failed", ".retry.1000", ".retry.high.1000"})
             CHECK_NOTHROW(remove(name + suffix));
     }
 
@@ -46,6 +46,12 @@ struct with_work_queue {
     void remove(std::string_view queue) const {
         peer.request(spec::queue::delete_{.queue = queue});
     }
+    /// RabbitMQ closes the connection of whoever sets this flag.
+    void reconnect() const {
+        const auto through = own.open_publisher();
+        CHECK_FALSE(through.publish({.immediate = true}, {}, "").confirmed());
+        CHECK(through.publish({}, {}, "").confirmed());
+    }
 
     const char* variable = std::getenv("AMQP_URL");
     std::string url = variable != nullptr ? variable : "AMQP_URL is not set";
@@ -54,6 +60,46 @@ struct with_work_queue {
     blocking::client peer{url};
     blocking::publisher replies = peer.open_publisher();
     blocking::consumer worker;
+};
+
+/// A work queue whose broker the test plays.
+struct played_work_queue {
+    played_work_queue() {
+        auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
+        const auto side = with.far.open_channel();
+        with.far.expect<spec::queue::declare>();
+        with.far.send(side, spec::queue::declare_ok{});
+        with.far.expect<spec::channel::close>();
+        with.far.send(side, spec::channel::close_ok{});
+        played::accept_publisher(with.far);
+        tasks = opening.get();
+    }
+    ~played_work_queue() { with.far.reset(); }
+
+    void expect_consume(std::uint16_t channel) {
+        with.far.expect<basic::qos>();
+        with.far.send(channel, basic::qos_ok{});
+        with.far.expect<basic::consume>();
+    }
+    void accept_reply_queue(std::uint16_t channel) {
+        with.far.expect<spec::queue::declare>();
+        with.far.send(channel, spec::queue::declare_ok{});
+        expect_consume(channel);
+        with.far.send(channel, basic::consume_ok{"c"});
+    }
+    arrived_message confirm() {
+        auto task = with.far.expect_message();
+        with.far.send(task.channel, basic::ack{++sequence});
+        return task;
+    }
+    void reply(std::uint16_t channel, const arrived_message& task) {
+        with.far.send_message(channel, basic::deliver{"c", 1},
+                              {.correlation_id = task.properties().correlation_id}, task.body);
+    }
+
+    played with;
+    blocking::work_queue tasks;
+    std::uint64_t sequence = 0;
 };
 
 asio::awaitable<work_queue> open_and_submit(std::string url, std::string name) {
@@ -147,6 +193,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error"
           reply_code::not_found);
     const auto why = thrown_by([&] { return tasks.submit(""); });
     CHECK(why.code() == reply_code::not_found);
+    CHECK(says(why, "was deleted"));
     CHECK(says(why, "was not submitted"));
     open();
     CHECK_NOTHROW(tasks.submit(""));
@@ -239,6 +286,51 @@ TEST_CASE_FIXTURE(with_work_queue, "a work queue ends with its client") {
     CHECK_FALSE(reply(task, ""));
 }
 
+TEST_CASE_FIXTURE(with_work_queue, "closing the client submits the started tasks") {
+    const auto tasks = open();
+    for (int i = 0; i < 1'500; ++i)
+        static_cast<void>(tasks.start_submit(""));
+    const auto call = tasks.start_call("");
+    own.close();
+    CHECK(says(thrown_by([&] { return call.get(); }), "was submitted"));
+    CHECK(peer.request(spec::queue::purge{.queue = name})->message_count == 1'501);
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a work queue creates its queue again after a reconnect") {
+    const auto tasks = open({.create = true, .type = queue_type::classic});
+    remove(name);
+    reconnect();
+    tasks.submit("again");
+    CHECK(take().body() == "again");
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a call gets its result after a reconnect") {
+    const auto call = open().start_call("");
+    const auto task = take();
+    reconnect();
+    reply(task, "kept");
+    CHECK(call.get().output() == "kept");
+}
+
+TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, and cancelled") {
+    const auto tasks = open({.task_count_max = 1});
+    const auto call = tasks.start_call("");
+    const auto task = take();
+    CHECK_FALSE(call.wait_for(1ms));
+    CHECK(thrown_by([&] { return tasks.submit(""); }).code() == errc::window_full);
+    SUBCASE("before its result") {
+        call.cancel();
+        CHECK(thrown_by([&] { return call.get(); }).code() == std::errc::operation_canceled);
+    }
+    SUBCASE("which changes no result") {
+        reply(task, "done");
+        CHECK(call.wait_for(60s));
+        call.cancel();
+        CHECK(call.get().output() == "done");
+    }
+    CHECK_NOTHROW(tasks.submit(""));
+}
+
 TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {
     open();
     asio::io_context io;
@@ -301,18 +393,8 @@ TEST_CASE_FIXTURE(with_work_queue, "a call on Asio outlives its handles") {
 TEST_SUITE_END();
 TEST_SUITE_BEGIN("scripted");
 
-TEST_CASE("a work queue says why a task is late, and closes without the broker") {
-    client_options options;
-    options.connect.protocol.request_timeout = 1h;
-    played with{{}, options};
-    auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
-    const auto side = with.far.open_channel();
-    with.far.expect<spec::queue::declare>();
-    with.far.send(side, spec::queue::declare_ok{});
-    with.far.expect<spec::channel::close>();
-    with.far.send(side, spec::channel::close_ok{});
-    played::accept_publisher(with.far);
-    const auto tasks = opening.get();
+TEST_CASE_FIXTURE(played_work_queue,
+                  "a work queue says why a task is late, and closes without the broker") {
     std::string_view cause = "the broker has an alarm, or queue 'q'";
     SUBCASE("if the broker is silent") {}
     SUBCASE("if the connection is lost") {
@@ -322,6 +404,80 @@ TEST_CASE("a work queue says why a task is late, and closes without the broker")
     }
     CHECK(says(thrown_by([&] { return tasks.call("", {.timeout = 10ms}); }), cause));
     CHECK_NOTHROW(tasks.close());
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a silent reply queue is replaced, and holds up no submit") {
+    const auto early = tasks.start_call("early");
+    auto old_channel = with.far.open_channel();
+    accept_reply_queue(old_channel);
+    const auto first = confirm();
+    with.far.send(old_channel, spec::channel::close{541, "the node is down"});
+    with.far.expect<spec::channel::close_ok>();
+    old_channel = with.far.open_channel();
+    expect_consume(old_channel);
+
+    const auto late = tasks.start_call("late");
+    static_cast<void>(tasks.start_submit("submit"));
+    CHECK(confirm().body == "submit");
+    const auto new_channel = with.far.open_channel();
+    accept_reply_queue(new_channel);
+    const auto second = confirm();
+    CHECK(second.properties().reply_to != first.properties().reply_to);
+    reply(new_channel, second);
+    CHECK(late.get().output() == "late");
+    with.far.send(old_channel, basic::consume_ok{"c"});
+    reply(old_channel, first);
+    CHECK(early.get().output() == "early");
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a call fails at once if the broker allows no reply queue") {
+    const auto call = tasks.start_call("");
+    with.far.open_channel();
+    with.far.expect<spec::queue::declare>();
+    with.far.send(0, spec::connection::close{541, "classic queues are disabled", 50, 10});
+    CHECK(says(thrown_by([&] { return call.get(); }), "classic queues are disabled"));
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a call that times out says that its queue is gone") {
+    const auto first = tasks.start_call("");
+    accept_reply_queue(with.far.open_channel());
+    confirm();
+    const auto call = tasks.start_call("", {.timeout = 1s});
+    confirm();
+    const auto side = with.far.open_channel();
+    CHECK(with.far.expect<spec::queue::declare>()->passive);
+    with.far.send(side, spec::channel::close{404, "NOT_FOUND - no queue 'q'", 50, 10});
+    const auto why = thrown_by([&] { return call.get(); });
+    CHECK(why.code() == errc::call_timed_out);
+    CHECK(says(why, "queue 'q' was deleted"));
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a blocking submit waits for room, within its timeout") {
+    const auto large =
+        tasks.start_submit(std::string(work_queue_options{}.unconfirmed_bytes_max, 'x'));
+    const auto late = tasks.start_submit("late", {.timeout = 10ms});
+    CHECK(late.is_ready());
+    CHECK(thrown_by([&] { return late.get(); }).code() == errc::request_timed_out);
+    auto waiting = aside([&] { return tasks.start_submit("next"); });
+    CHECK(waiting.wait_for(10ms) == std::future_status::timeout);
+    confirm();
+    const auto next = waiting.get();
+    CHECK(confirm().body == "next");
+    CHECK_NOTHROW(next.get());
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "closing the client reports a task that is not confirmed") {
+    const auto task = tasks.start_submit("", {.id = "m-1", .timeout = 1s});
+    CHECK(says(thrown_by([&] { with.near->close(); }), "task 'm-1' is not confirmed"));
+}
+
+TEST_CASE("an empty handle throws, also on Asio") {
+    CHECK(says(thrown_by([] { return work_queue{}.close(asio::use_future); }), "is empty"));
+    CHECK(says(thrown_by([] { return client{}.open_publisher(); }), "is empty"));
+    CHECK(says(thrown_by([] { return publisher{}.publish({}, {}, ""); }), "is empty"));
+    CHECK(says(thrown_by([] { return consumer{}.next(); }), "is empty"));
+    CHECK(says(thrown_by([] { return connection{}.open_channel(); }), "is empty"));
+    CHECK(says(thrown_by([] { blocking::pending<std::string>{}.cancel(); }), "is empty"));
 }
 
 TEST_CASE("only a call's default timeout includes its delay") {
@@ -335,7 +491,7 @@ TEST_CASE("only a call's default timeout includes its delay") {
 
 TEST_CASE("a user who may declare nothing uses the delay queues of an administrator") {
     using detail::task_format::retry_priority;
-    detail::work_queue_topology topology{"q", {}, "1"};
+    detail::work_queue_topology topology{"q", {}};
     topology.set_version({4, 0, 5});
     const detail::task_request task{
         detail::task_request::kind::submit, "", {.delay = 10s, .priority = 9}};

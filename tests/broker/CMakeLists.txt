@@ -21,6 +21,7 @@ if(TARGET taskwire_client)
         handler_failure_test.cpp
         handler_test.cpp
         hooks_test.cpp
+        hosted_test.cpp
         late_ack_test.cpp
         login_test.cpp
         publish_test.cpp
@@ -44,6 +45,8 @@ if(TARGET taskwire_client)
     taskwire_add_test(broker.login extra BROKER EVERY_VERSION COMMAND broker_test --test-suite=login
         PROPERTIES RESOURCE_LOCK taskwire_client) # the user
     taskwire_add_test(broker.fault extra OWN_BROKER COMMAND broker_test --test-suite=fault)
+    taskwire_add_test(broker.hosted extra OWN_BROKER EVERY_VERSION
+        COMMAND broker_test --test-suite=hosted)
 endif()
 
 if(TARGET taskwire_example_worker)

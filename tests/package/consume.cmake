@@ -6,6 +6,7 @@ endfunction()
 file(REMOVE_RECURSE ${WORK})
 set(options -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/build -G ${GENERATOR}
     -D CMAKE_CXX_COMPILER=${COMPILER}
+    -D OWN_ASIO=ON
     -D CMAKE_DISABLE_FIND_PACKAGE_Python3=ON
     -D CMAKE_DISABLE_FIND_PACKAGE_pugixml=ON)
 if(SANITIZE)
@@ -36,6 +37,9 @@ endif()
 execute_process(COMMAND nm ${WORK}/build/consumer OUTPUT_VARIABLE symbols COMMAND_ERROR_IS_FATAL ANY)
 if(symbols MATCHES "work_queue|task_format")
     message(FATAL_ERROR "a program without a work queue links its code")
+endif()
+if(NOT SANITIZE) # see lib/docs/platforms.md
+    run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target own_asio)
 endif()
 if(WAY STREQUAL "installed")
     include(${CMAKE_CURRENT_LIST_DIR}/other_asio.cmake)

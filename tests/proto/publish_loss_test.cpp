@@ -89,6 +89,69 @@ TEST_CASE("what the broker blames by name is refused, the others go on") {
     }
 }
 
+TEST_CASE("a message above the size limit is in flight alone, so no other is sent twice") {
+    for (auto options : {publish_options{}, again()}) {
+        options.waiting_count_max = 0; // the window has room for all four
+        publishing with{options};
+        with.publish("before");
+        with.publish("large", 10'001);
+        with.publish("after", 10'000);
+        with.publish("last");
+        CHECK(with.sent() == words{"before"});
+        with.settle(1, 1);
+        CHECK(with.sent() == words{"large"});
+        with.lose_channel(too_large(10'000));
+        CHECK(with.ended() == words{"before confirmed", "large refused"});
+        with.open();
+        CHECK(with.sent() == words{"after", "last"});
+    }
+}
+
+TEST_CASE("ascending sizes need few probes, and still meet a round limit alone") {
+    for (const std::size_t limit : {500'000U, 524'288U, 700U * 1024U, 3U << 20U}) {
+        publishing with;
+        std::size_t probe_count = 0;
+        for (std::size_t size = 100; size <= limit; size += 100) {
+            with.publish("", size);
+            probe_count += with.window.admits(0) ? 0U : 1U;
+            with.settle(with.sequence, with.sequence);
+        }
+        CHECK(probe_count < 80);
+        with.publish("small");
+        CHECK_FALSE(with.window.admits(limit + 1));
+    }
+}
+
+TEST_CASE("a probe holds up other messages only for a while") {
+    publishing with;
+    with.publish("probe", 5'000);
+    with.now += std::chrono::seconds{1};
+    with.publish("same size", 5'000);
+    CHECK(with.sent() == words{"probe"});
+    SUBCASE("until its answer") {
+        with.settle(1, 1, true);
+    }
+    SUBCASE("until its timeout") {
+        with.window.on_deadline(with.window.deadline());
+    }
+    SUBCASE("until the connection closes") {
+        with.window.stop_probing();
+    }
+    CHECK(with.sent() == words{"same size"});
+}
+
+TEST_CASE("a repeat is reported, unless the broker has discarded the first copy") {
+    publishing with{again()};
+    with.publish("before");
+    with.publish("large", 17);
+    with.publish("after");
+    with.lose_channel(too_large(16));
+    CHECK(with.ended() == words{"large refused"});
+    with.open();
+    CHECK(with.window.may_be_duplicated(0));
+    CHECK_FALSE(with.window.may_be_duplicated(2));
+}
+
 TEST_CASE("when the broker blames a publish and does not say which, none goes out again") {
     publishing with{again()};
     with.publish("1");

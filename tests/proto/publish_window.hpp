@@ -96,4 +96,10 @@ inline proto::close_reason blamed(reply_code code, std::string text) {
     return {code, std::move(text), true, spec::basic::publish::id};
 }
 
+inline proto::close_reason too_large(std::size_t limit) {
+    return blamed(reply_code::precondition_failed,
+                  "PRECONDITION_FAILED - message size " + std::to_string(limit + 1) +
+                      " is larger than configured max size " + std::to_string(limit));
+}
+
 } // namespace taskwire::test

@@ -17,8 +17,8 @@ namespace taskwire::detail {
 using call_id = std::uint64_t;
 
 /// The calls in flight of an RPC client or a work queue, in the order of their start. A `Call` has
-/// the members `deadline` and `operation`, which must not change. Each `find` can return `end()`.
-/// *Thread safety*: only on the strand.
+/// the members `deadline` and `operation`, which its owner must not change. Each `find` can return
+/// `end()`. *Thread safety*: only on the strand.
 template <class Call>
 class call_table {
   public:
@@ -44,6 +44,10 @@ class call_table {
         cancellable_.erase(which->second.operation);
         calls_.erase(which);
     }
+    void postpone(iterator which, time_point deadline) {
+        deadlines_.emplace(deadline, which->first);
+        deadlines_.erase({std::exchange(which->second.deadline, deadline), which->first});
+    }
     void clear() {
         deadlines_.clear();
         cancellable_.clear();
@@ -64,7 +68,7 @@ class call_table {
     }
 
     /// Sets the one timer to the first deadline, unless it fires earlier anyway. `on_expired` then
-    /// gets each call that is due, and must erase it. `owner` holds this table.
+    /// gets each call that is due, and must erase or postpone it. `owner` holds this table.
     template <class Owner>
     void watch_deadlines(Owner& owner, void (Owner::*on_expired)(iterator)) {
         if (deadlines_.empty() || armed_for_ <= deadlines_.begin()->first)

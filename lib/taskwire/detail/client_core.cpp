@@ -109,6 +109,7 @@ void client_core::on_attempted(const failure& what) {
 }
 
 void client_core::on_lost(const failure& what) {
+    ++loss_count_;
     spare_ = nullptr;
     getters_.clear();
     restoring_ = 0;
@@ -374,9 +375,30 @@ void client_core::retry_now() {
 
 void client_core::close(operation_id operation, close_callback done) {
     if (done)
-        wait_closed(operation, std::move(done));
+        wait_closed(operation, [this, done = std::move(done)](const failure& what) mutable {
+            done(what || !unfinished_ ? what : std::exchange(unfinished_, {}));
+        });
+    closing_ = operation;
     closing_waiters_.complete_all({});
-    drive(recovery_event::stop{});
+    if (close_delays_.empty())
+        drive(recovery_event::stop{});
+}
+
+void client_core::delay_close(operation_id operation, close_callback on_closing) {
+    close_delays_.insert(operation);
+    if (closing_)
+        on_closing({});
+    else
+        closing_waiters_.add(operation, std::move(on_closing));
+}
+
+void client_core::allow_close(operation_id operation, const failure& unfinished) {
+    closing_waiters_.cancel(operation);
+    close_delays_.erase(operation);
+    if (closing_ && !unfinished_)
+        unfinished_ = unfinished;
+    if (closing_ && close_delays_.empty())
+        drive(recovery_event::stop{});
 }
 
 void client_core::wait_closed(operation_id operation, close_callback done) {
@@ -394,9 +416,11 @@ void client_core::wait_written(close_callback done) {
 void client_core::cancel(operation_id operation) {
     if (opened_.cancel(operation))
         return close(0, {});
-    closing_waiters_.cancel(operation);
-    if (close_waiters_.cancel(operation))
+    if (close_waiters_.cancel(operation)) {
+        if (closing_ == operation) // it no longer waits for `allow_close`
+            drive(recovery_event::stop{});
         return;
+    }
     const auto cancel_opening = [&](auto& members) {
         for (auto& [id, each] : members)
             if (each.opened && each.operation == operation) {

@@ -11,8 +11,8 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/client_options.hpp>
-#include <taskwire/detail/client_certificate.hpp>
 #include <taskwire/detail/consumer_core.hpp>
+#include <taskwire/detail/login_certificate.hpp>
 #include <taskwire/detail/loops.hpp>
 #include <taskwire/detail/publisher_core.hpp>
 #include <taskwire/proto/recovery.hpp>
@@ -40,6 +40,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     completion_queue& queue() const { return *queue_; }
     const final_reason& why_ended() const { return why_ended_; }
     counters read_counters() const;
+    bool is_connected() const;
+    std::uint64_t loss_count() const { return loss_count_; }
     void queue_name(std::string_view declared, callback<const failure&, std::string> done) const;
 
     /// Connects; calls back once, when everything is ready or recovery has given up.
@@ -68,10 +70,10 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void release(const std::shared_ptr<void>& /*held*/) { close(0, {}); }
     /// Calls back with the reason once it has ended for good.
     void wait_closed(operation_id operation, close_callback done);
-    /// Calls back when `close` starts, in time to send a last request.
-    void wait_closing(operation_id operation, close_callback done) {
-        closing_waiters_.add(operation, std::move(done));
-    }
+    /// Makes `close` call back, and then wait for `allow_close`.
+    void delay_close(operation_id operation, close_callback on_closing);
+    /// `close` reports `unfinished`, if that is a failure.
+    void allow_close(operation_id operation, const failure& unfinished);
     /// Calls back when the socket has taken all queued output, or there is no connection.
     void wait_written(close_callback done);
 
@@ -115,7 +117,6 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void on_attempted(const failure& what);
     void on_lost(const failure& what);
     bool has_ended() const { return state_ == state::ended; }
-    bool is_connected() const;
     failure not_connected() const;
     template <class Members>
     void end_all(Members& members, const failure& why);
@@ -158,7 +159,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     client_options options_;
     blocking_context* host_; ///< null: callbacks run on the strand
     proto::login_secret secret_;
-    client_certificate certificate_;
+    login_certificate certificate_;
     proto::recovery recovery_;
     proto::topology topology_;
     asio::steady_timer timer_;
@@ -174,6 +175,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::size_t endpoint_ = 0; ///< of the present or last attempt
     failure last_fault_;       ///< of the present outage
     time_point lost_at_{};
+    std::uint64_t loss_count_ = 0;
     proto::recovery_action::replay replay_; ///< the present or last one
     std::size_t restoring_ = 0;             ///< members still to be bound
     std::deque<member_id> consumers_due_;   ///< of those, what begins next
@@ -190,6 +192,9 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::shared_ptr<const close_reason> reason_; ///< once ended
     final_reason why_ended_;
     waiters<> closing_waiters_;
+    std::set<operation_id> close_delays_;
+    std::optional<operation_id> closing_; ///< the last call of `close`
+    failure unfinished_;
     waiters<> close_waiters_;
 };
 

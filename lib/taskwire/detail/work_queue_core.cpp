@@ -12,9 +12,8 @@ namespace {
 /// Tasks have their own deadlines. The publisher's only replaces a channel that confirms nothing.
 constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minutes{10},
                                             .on_loss = on_loss::publish_again};
-constexpr consumer_options reply_consuming{.prefetch_count = 1'000,
-                                           .on_overflow = on_overflow::stop_reading,
-                                           .on_cancel = on_cancel::consume_again};
+/// How long a call that has timed out waits to learn whether its queue still exists.
+constexpr std::chrono::milliseconds queue_check_timeout{500};
 /// How long closing waits for the broker after the last task. During an alarm no answer comes.
 constexpr std::chrono::seconds cleanup_timeout{5};
 
@@ -54,11 +53,18 @@ auto work_queue_core::deferred(Member member, Bound... bound) {
     };
 }
 
+template <class Predicate>
+void work_queue_core::fail_if(const failure& why, Predicate matches) {
+    for (auto next = tasks_.begin(); next != tasks_.end();)
+        if (const auto each = next++; matches(each->second))
+            fail(each, why);
+}
+
 work_queue_core::work_queue_core(std::shared_ptr<client_core> owner, std::string_view name,
                                  const work_queue_options& options)
     : client_(std::move(owner)),
       options_(options),
-      topology_(std::string{name}, options, uuids_.next()),
+      topology_(std::string{name}, options),
       messages_({.queue = topology_.queue()},
                 std::bind_front(&work_queue_topology::choose_delay_queue, &topology_)),
       backoff_timer_(get_strand()),
@@ -77,26 +83,24 @@ void work_queue_core::open(operation_id operation, result_callback done) {
         self->end(has_failed ? failure{ended.reason->code, ended.reason}
                              : failure{errc::connection_closed});
     });
-    client_->wait_closing(client_watch_, [weak = weak_from_this()](const failure& cancelled) {
-        const auto self = weak.lock();
-        if (cancelled || !self || !self->has_reply_queue_ || !self->publisher_)
-            return;
-        self->publisher_->request(
-            proto::encode_method(spec::queue::delete_{.queue = self->topology_.reply_queue()}), 0,
-            [](const failure&, const proto::event::reply*) {});
-    });
+    client_->delay_close(client_watch_, deferred(&work_queue_core::on_client_closing));
     start({}, operation, std::move(done));
 }
 
-void work_queue_core::start(task_request request, operation_id operation, result_callback done) {
+void work_queue_core::start(task_request request, operation_id operation, result_callback done,
+                            bool waits_for_room) {
     if (state_ != state::open)
         return done(refusal_, {});
     if (const auto fault = request.check())
         return done(fault, {});
-    if (tasks_.size() >= options_.task_count_max)
+    const auto is_strict = [&](auto limit) {
+        return !waits_for_room || options_.*limit != work_queue_options{}.*limit;
+    };
+    if (tasks_.size() >= options_.task_count_max && is_strict(&work_queue_options::task_count_max))
         return done(failure_with(errc::window_full, "see work_queue_options::task_count_max"), {});
     const auto size = request.body.size();
-    if (unconfirmed_bytes_ != 0 && unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max)
+    if (unconfirmed_bytes_ != 0 && unconfirmed_bytes_ + size > options_.unconfirmed_bytes_max &&
+        is_strict(&work_queue_options::unconfirmed_bytes_max))
         return done(
             failure_with(errc::window_full, "see work_queue_options::unconfirmed_bytes_max"), {});
     if (request.id.empty())
@@ -108,22 +112,37 @@ void work_queue_core::start(task_request request, operation_id operation, result
     advance();
 }
 
+bool work_queue_core::is_overfull() const {
+    return tasks_.size() > options_.task_count_max ||
+           (tasks_.size() > 1 && unconfirmed_bytes_ > options_.unconfirmed_bytes_max);
+}
+
 // --- steps
 
 void work_queue_core::advance() {
+    topology_.set_connection(client_->loss_count());
+    if (!unaddressed_.empty() && prepare_replies())
+        unsent_.merge(unaddressed_);
     while (!is_in_step_ && !unsent_.empty()) {
         const auto next = tasks_.find(*unsent_.begin());
+        if (next->second.request.operation == task_request::kind::call && !prepare_replies()) {
+            if (replies_->is_starting())
+                break;
+            unaddressed_.insert(unsent_.extract(next->first));
+            continue;
+        }
         is_in_step_ = start_step(next->first, next->second.request);
         if (!is_in_step_)
             publish(next);
     }
     if (state_ == state::closing && tasks_.empty()) {
         state_ = state::cleaning_up;
+        if (!replies_)
+            return finish_closing();
         cleanup_timer_.expires_after(cleanup_timeout);
         cleanup_timer_.async_wait(deferred(&work_queue_core::finish_closing));
+        replies_->close(deferred(&work_queue_core::finish_closing, std::error_code{}));
     }
-    if (state_ == state::cleaning_up)
-        shut_down();
 }
 
 /// A delay queue accepts tasks even if its work queue was deleted, so that is checked again first.
@@ -140,19 +159,21 @@ work_queue_core::next_declaration(task_number number, const task_request& task) 
 /// Returns false if the task lacks nothing.
 bool work_queue_core::start_step(task_number number, const task_request& task) {
     if (const auto next = next_declaration(number, task)) {
-        has_reply_queue_ |= next->of == work_queue_topology::role::replies;
         const spec::queue::declare method{.queue = next->queue.name(),
                                           .passive = next->is_passive,
                                           .durable = true,
                                           .arguments = next->queue.arguments()};
         send_request(proto::encode_method(method),
                      deferred(&work_queue_core::on_declared, number, *next));
-    } else if (task.operation == task_request::kind::call && !replies_) {
-        client_->open_consumer({topology_.reply_queue(), reply_consuming}, step_,
-                               deferred(&work_queue_core::on_consumer, number));
     } else if (!publisher_) {
-        client_->open_publisher(task_publishing, step_,
-                                deferred(&work_queue_core::on_publisher, number));
+        client_->open_publisher(
+            task_publishing, step_,
+            [weak = weak_from_this(), then = deferred(&work_queue_core::end_step, number)](
+                const failure& what, std::shared_ptr<publisher_core> opened) {
+                if (const auto self = weak.lock()) // at once, so that closing finds it
+                    self->publisher_ = std::move(opened);
+                then(what);
+            });
     } else if (task.operation != task_request::kind::open && !publisher_->admits(0)) {
         publisher_->ready(step_, deferred(&work_queue_core::on_room, number));
     } else {
@@ -197,22 +218,6 @@ void work_queue_core::on_declared(task_number number, const work_queue_topology:
     end_step(number, is_outage(answer) ? answer : topology_.on_answer(sent, answer));
 }
 
-void work_queue_core::on_consumer(task_number number, const failure& what,
-                                  std::shared_ptr<consumer_core> opened) {
-    replies_ = std::move(opened);
-    if (replies_)
-        replies_->next(0, deferred(&work_queue_core::on_replies));
-    else
-        topology_.forget();
-    end_step(number, what);
-}
-
-void work_queue_core::on_publisher(task_number number, const failure& what,
-                                   std::shared_ptr<publisher_core> opened) {
-    publisher_ = std::move(opened);
-    end_step(number, what);
-}
-
 void work_queue_core::on_room(task_number number, const failure& what) {
     if (publisher_->why_ended().get())
         publisher_ = nullptr;
@@ -227,7 +232,12 @@ void work_queue_core::publish(task_map::iterator which) {
         return complete(which, {});
     unsent_.erase(number);
     task.publishing = next_operation();
-    auto message = task.request.build(messages_, topology_.reply_queue(), std::to_string(number));
+    std::string_view reply_to;
+    if (task.request.operation == task_request::kind::call) {
+        task.reply_to = replies_->assign(number);
+        reply_to = task.reply_to->name;
+    }
+    auto message = task.request.build(messages_, reply_to, std::to_string(number));
     if (task.is_repeated)
         task.target = message.head().method().routing_key;
     publisher_->publish(std::move(message), task.publishing,
@@ -245,7 +255,10 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
     if (outcome.confirmed()) {
         task.arrived = arrival::confirmed;
         unconfirmed_bytes_ -= std::exchange(task.request.body, {}).size();
-        if (task.request.operation == task_request::kind::submit)
+        progress_waiters_.complete_all({});
+        if (task.is_detached)
+            fail(found, refusal_);
+        else if (task.request.operation == task_request::kind::submit)
             complete(found, {}, task_result{task.request.id});
         return;
     }
@@ -253,27 +266,37 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
         task.arrived = arrival::unknown;
     if (outcome.what() == publish_outcome::kind::refused || std::exchange(task.is_repeated, true))
         return fail(found, explain_unconfirmed(outcome, task.target));
+    task.reply_to = nullptr;
     topology_.forget();
     unsent_.insert(number);
 }
 
-void work_queue_core::on_replies(const failure& what, const delivery& first) {
-    if (!replies_)
-        return;
-    if (what) { // the next call starts over
-        std::exchange(replies_, nullptr)->release({});
-        topology_.forget();
-        return fail_calls(what);
+bool work_queue_core::prepare_replies() {
+    if (!replies_) {
+        reply_queues::handlers report{
+            .on_reply = std::bind_front(&work_queue_core::accept, this),
+            .on_change = std::bind_front(&work_queue_core::advance, this),
+            .on_attempt = [](const reply_queues::address&, const failure&) {},
+            .on_lost = std::bind_front(&work_queue_core::on_replies_lost, this),
+            .is_awaited_up_to =
+                [this](task_number last) {
+                    return !tasks_.empty() && tasks_.begin()->first <= last;
+                }};
+        replies_ = std::make_shared<reply_queues>(client_, topology_.queue(), std::move(report));
     }
-    accept(first);
-    while (replies_->has_ready())
-        accept(replies_->take());
-    replies_->next(0, deferred(&work_queue_core::on_replies));
+    return replies_->prepare();
+}
+
+void work_queue_core::on_replies_lost(const reply_queues::address& lost, const failure& why,
+                                      bool is_new) {
+    fail_if(why, [&](const pending_task& task) {
+        return task.request.operation == task_request::kind::call &&
+               task.reply_to.get() == (is_new ? nullptr : &lost);
+    });
 }
 
 /// A reply can come twice, after its call's timeout, or before its task's confirm.
 void work_queue_core::accept(const delivery& reply) {
-    replies_->settle(reply.channel(), spec::basic::ack{reply.delivery_tag()});
     const auto found = tasks_.find_correlated(reply.properties().correlation_id.value_or(""));
     if (found != tasks_.end() && found->second.request.operation == task_request::kind::call)
         complete(found, {}, {found->second.request.id, reply});
@@ -283,7 +306,12 @@ void work_queue_core::accept(const delivery& reply) {
 
 void work_queue_core::complete(task_map::iterator which, const failure& what, task_result result) {
     auto& [number, task] = *which;
+    if (state_ == state::closing && task.arrived != arrival::confirmed &&
+        task.request.operation != task_request::kind::open && !unsubmitted_)
+        unsubmitted_ = what;
     unsent_.erase(number);
+    unaddressed_.erase(number);
+    progress_waiters_.complete_all({});
     unconfirmed_bytes_ -= task.request.body.size();
     auto done = std::move(task.done);
     tasks_.erase(which);
@@ -309,18 +337,20 @@ void work_queue_core::fail(task_map::iterator which, const failure& why) {
     complete(which, {why.code, std::make_shared<const close_reason>(std::move(reason))});
 }
 
-void work_queue_core::fail_calls(const failure& why) {
-    for (auto next = tasks_.begin(); next != tasks_.end();)
-        if (const auto each = next++; each->second.request.operation == task_request::kind::call)
-            fail(each, why);
-}
-
 failure work_queue_core::explain_timeout(const pending_task& task) const {
     const std::string name = "'" + printable(topology_.queue()) + "'";
+    if (task.arrived == arrival::confirmed && task.reply_to && task.reply_to->was_unavailable)
+        return failure_with(
+            errc::call_timed_out,
+            "the node of its reply queue has been down; look for the task in the failed queue of " +
+                name);
     if (task.arrived == arrival::confirmed)
         return failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
                                                       " has workers with --reply");
     std::string cause = "the broker has an alarm, or queue " + name + " is unavailable or too slow";
+    if (task.request.operation == task_request::kind::call && !task.reply_to &&
+        !unaddressed_.empty())
+        cause = "the broker has an alarm, or no reply queue is available";
     client_->server_properties([&cause](const failure& outage, const table&) { // called at once
         if (outage)
             cause = "there is no connection (" + describe(outage) + ")";
@@ -328,15 +358,36 @@ failure work_queue_core::explain_timeout(const pending_task& task) const {
     return failure_with(errc::request_timed_out, std::move(cause));
 }
 
+/// Calls that expire together share one check of the work queue.
 void work_queue_core::expire(task_map::iterator late) {
+    const bool is_confirmed = late->second.arrived == arrival::confirmed;
+    if (is_confirmed && overdue_.empty()) {
+        check_deadline_ = now() + queue_check_timeout;
+        send_request(
+            proto::encode_method(spec::queue::declare{.queue = topology_.queue(), .passive = true}),
+            deferred(&work_queue_core::on_queue_checked));
+    }
+    if (is_confirmed && late->second.deadline < check_deadline_) {
+        overdue_.push_back(late->first);
+        return tasks_.postpone(late, check_deadline_);
+    }
     fail(late, explain_timeout(late->second));
     advance();
+}
+
+void work_queue_core::on_queue_checked(const failure& answer) {
+    const bool is_gone = answer.code == reply_code::not_found && !is_outage(answer);
+    const auto gone = failure_with(errc::call_timed_out,
+                                   "queue '" + printable(topology_.queue()) + "' was deleted");
+    for (const task_number number : std::exchange(overdue_, {}))
+        if (const auto late = tasks_.find(number); late != tasks_.end())
+            fail(late, is_gone ? gone : explain_timeout(late->second));
 }
 
 void work_queue_core::cancel(operation_id operation) {
     if (const auto found = tasks_.find_operation(operation); found != tasks_.end())
         fail(found, {make_error_code(asio::error::operation_aborted)});
-    else
+    else if (!progress_waiters_.cancel(operation))
         close_waiters_.cancel(operation);
     advance();
 }
@@ -344,15 +395,27 @@ void work_queue_core::cancel(operation_id operation) {
 // --- closing
 
 void work_queue_core::close(operation_id operation, close_callback done) {
-    fail_calls(refusal_);
+    fail_if(refusal_, [](const pending_task& task) {
+        return task.request.operation == task_request::kind::call;
+    });
     close_when_idle(operation, std::move(done));
 }
 
 void work_queue_core::detach_calls() {
+    fail_if(refusal_, [](const pending_task& task) {
+        return task.arrived == arrival::confirmed ||
+               task.request.operation == task_request::kind::open;
+    });
     for (auto& [number, task] : tasks_)
-        if (task.arrived != arrival::confirmed)
-            task.request.operation = task_request::kind::submit;
-    fail_calls(refusal_);
+        task.is_detached |= std::exchange(task.request.operation, task_request::kind::submit) ==
+                            task_request::kind::call;
+    unsent_.merge(unaddressed_);
+}
+
+void work_queue_core::on_client_closing(const failure& /*cancelled*/) {
+    refusal_ = {errc::connection_closed};
+    detach_calls();
+    close_when_idle(0, [](const failure&) {});
 }
 
 void work_queue_core::release(std::shared_ptr<void> held) {
@@ -368,38 +431,21 @@ void work_queue_core::close_when_idle(operation_id operation, close_callback don
     advance();
 }
 
-/// A declaration in flight is awaited, because it could create the reply queue after its deletion.
-/// A reply queue that cannot be deleted expires.
-void work_queue_core::shut_down() {
-    if (is_in_step_) {
-        backoff_timer_.cancel();
-        client_->cancel(step_);
-        if (publisher_)
-            publisher_->cancel(step_);
-        return;
-    }
-    auto then = deferred(&work_queue_core::end_step, task_number{0});
-    is_in_step_ = true;
-    if (replies_)
-        return std::exchange(replies_, nullptr)->close(0, then);
-    if (has_reply_queue_ && !std::exchange(is_deleting_, true))
-        return send_request(
-            proto::encode_method(spec::queue::delete_{.queue = topology_.reply_queue()}), then);
-    finish_closing();
-}
-
 void work_queue_core::finish_closing(std::error_code /*stopped*/) {
-    if (replies_)
-        std::exchange(replies_, nullptr)->release({});
+    const auto self = shared_from_this(); // the client lets go of it here
+    client_->cancel(step_);
     if (publisher_)
         std::exchange(publisher_, nullptr)->release({});
     end(refusal_);
     client_->cancel(client_watch_);
+    client_->allow_close(client_watch_, unsubmitted_);
 }
 
 void work_queue_core::end(const failure& why) {
     if (std::exchange(state_, state::closed) == state::closed)
         return;
+    if (replies_)
+        replies_->stop();
     refusal_ = why;
     backoff_timer_.cancel();
     cleanup_timer_.cancel();

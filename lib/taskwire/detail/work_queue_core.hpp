@@ -9,17 +9,17 @@
 
 #include <taskwire/detail/call_table.hpp>
 #include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/reply_queues.hpp>
 #include <taskwire/detail/work_queue_topology.hpp>
 
 namespace taskwire::detail {
 
 /// The operations of a `work_queue`. Each ends once, in `complete`.
 ///
-/// Tasks are published in order. Whatever the next task lacks (a queue, the consumer of replies,
-/// the publisher, room in its window) is provided by a *step*, and one step runs at a time. The
-/// client restores the publisher and the consumer after a lost connection.
-/// *Lifetimes*: from `open` until it has closed, its client keeps it alive.
-/// *Thread safety*: only on the strand.
+/// Tasks are published in order. Whatever the next task lacks (a queue, the publisher, room in its
+/// window) is provided by a *step*, and one step runs at a time. Only calls without a reply queue
+/// are set aside, so that they hold up no submit. *Lifetimes*: from `open` until it has closed, its
+/// client keeps it alive. *Thread safety*: only on the strand.
 class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
   public:
     using result_callback = callback<const failure&, task_result&&>;
@@ -31,12 +31,19 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     completion_queue& queue() const { return client_->queue(); }
 
     void open(operation_id operation, result_callback done);
-    /// The result of a submit has only the id.
-    void start(task_request request, operation_id operation, result_callback done);
+    /// The result of a submit has only the id. A caller that `waits_for_room` may exceed the
+    /// default limits by this task, and then waits while the work queue `is_overfull`.
+    void start(task_request request, operation_id operation, result_callback done,
+               bool waits_for_room = false);
+    bool is_overfull() const;
+    /// Calls back when a task was confirmed or has ended.
+    void wait_progress(operation_id operation, close_callback done) {
+        progress_waiters_.add(operation, std::move(done));
+    }
     void cancel(operation_id operation);
     /// Ends the calls, waits for the submits, and deletes the reply queue.
     void close(operation_id operation, close_callback done);
-    /// Nobody waits for results any more. The unconfirmed calls continue as submits.
+    /// Nobody waits for results any more. The unconfirmed calls are still submitted.
     void detach_calls();
     /// The last handle is gone: closes when the last operation has ended.
     void release(std::shared_ptr<void> held);
@@ -56,7 +63,9 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         operation_id publishing = 0; ///< while the publisher has it
         arrival arrived = arrival::none;
         bool is_repeated = false;
-        std::string target{}; ///< the queue that it was repeated to
+        std::string target{};     ///< the queue that it was repeated to
+        bool is_detached = false; ///< a call that ends with its confirm
+        std::shared_ptr<const reply_queues::address> reply_to{};
     };
     using task_map = call_table<pending_task>;
 
@@ -72,25 +81,24 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void send_request(proto::encoded_method method, close_callback done);
     void on_declared(task_number number, const work_queue_topology::declaration& sent,
                      const failure& answer);
-    void on_consumer(task_number number, const failure& what,
-                     std::shared_ptr<consumer_core> opened);
-    void on_publisher(task_number number, const failure& what,
-                      std::shared_ptr<publisher_core> opened);
     void on_room(task_number number, const failure& what);
 
     void publish(task_map::iterator which);
     void on_outcome(task_number number, const publish_outcome& outcome);
-    void on_replies(const failure& what, const delivery& first);
+    bool prepare_replies();
+    void on_replies_lost(const reply_queues::address& lost, const failure& why, bool is_new);
     void accept(const delivery& reply);
 
     void complete(task_map::iterator which, const failure& what, task_result result = {});
     void fail(task_map::iterator which, const failure& why);
-    void fail_calls(const failure& why);
+    template <class Predicate>
+    void fail_if(const failure& why, Predicate matches);
     failure explain_timeout(const pending_task& task) const;
     void expire(task_map::iterator late);
+    void on_queue_checked(const failure& answer);
 
+    void on_client_closing(const failure& /*cancelled*/);
     void close_when_idle(operation_id operation, close_callback done);
-    void shut_down();
     void finish_closing(std::error_code /*stopped*/ = {});
     void end(const failure& why);
     void abandon();
@@ -101,9 +109,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     work_queue_topology topology_;
     task_format::message_builder messages_;
     std::shared_ptr<publisher_core> publisher_;
-    std::shared_ptr<consumer_core> replies_; ///< since the first call
-    bool has_reply_queue_ = false;
-    bool is_deleting_ = false;
+    std::shared_ptr<reply_queues> replies_; ///< since the first call
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
@@ -113,10 +119,15 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     task_map tasks_;
     std::set<task_number> unsent_;
+    std::set<task_number> unaddressed_; ///< calls that wait for a reply queue
+    std::vector<task_number> overdue_;  ///< calls that wait for a check of the work queue
+    time_point check_deadline_{};
+    waiters<> progress_waiters_;
     std::size_t unconfirmed_bytes_ = 0;
 
     state state_ = state::open;
     failure refusal_ = failure_with(errc::channel_closed, "the work queue is closed");
+    failure unsubmitted_; ///< of the first task that has failed while closing
     const operation_id client_watch_ = next_operation();
     loops<work_queue_core> loops_;
     asio::steady_timer cleanup_timer_;

@@ -1,26 +1,19 @@
 #include <taskwire/detail/work_queue_topology.hpp>
 
-#include <taskwire/proto/refusal.hpp>
-
 namespace taskwire::detail {
 
-bool is_outage(const failure& answer) {
-    if (!answer || answer.code == errc::name_refused || answer.code == errc::channels_exhausted)
-        return false;
-    const close_reason why = reason_of(answer);
-    const bool is_refusal = answer.is_cause || why.code == reply_code::access_refused ||
-                            why.code == reply_code::not_found ||
-                            why.code == reply_code::resource_locked ||
-                            why.code == reply_code::precondition_failed;
-    return !is_refusal || proto::is_away_answer(why);
-}
-
-work_queue_topology::work_queue_topology(std::string queue, const work_queue_options& options,
-                                         const std::string& reply_id)
+work_queue_topology::work_queue_topology(std::string queue, const work_queue_options& options)
     : queue_(std::move(queue)),
       type_(options.type),
       may_create_(options.create),
-      replies_(task_format::plan_reply_queue(queue_, reply_id)) {}
+      creates_(options.create) {}
+
+void work_queue_topology::set_connection(std::uint64_t number) {
+    if (std::exchange(connection_, number) == number || !creates_)
+        return;
+    may_create_ = true;
+    forget();
+}
 
 failure work_queue_topology::check_name() const {
     const std::size_t size_max = task_format::work_queue_name_size_max();
@@ -47,8 +40,6 @@ work_queue_topology::next(const task_request& task) const {
             return declaration{role::failed, task_format::plan_failed_queue(failed, version_)};
         return declaration{role::work, task_format::plan_work_queue(queue_, type_, failed)};
     }
-    if (task.operation == task_request::kind::call && state_of(reply_queue()) == state::unknown)
-        return declaration{role::replies, replies_};
     return next_for_delay(task);
 }
 
@@ -77,15 +68,19 @@ failure work_queue_topology::on_answer(const declaration& sent, const failure& a
     bool is_usable = !answer;
     switch (sent.of) {
     case role::work:
-        if (std::exchange(may_create_, false) && is_missing) {
+        if (may_create_ && is_missing && sent.is_passive) {
             known = state::missing;
             return {};
         }
+        if (is_missing && creates_)
+            return failure_with(answer.code, "queue '" + queue_ +
+                                                 "' was deleted; start a worker, or open it again");
         if (is_missing)
             return failure_with(answer.code,
                                 "there is no queue '" + queue_ +
                                     "'; start a worker, or open it with {.create = true}");
         is_usable |= sent.is_passive ? is_forbidden : differs;
+        may_create_ &= !is_usable;
         break;
     case role::failed:
         is_usable |= differs;
@@ -98,8 +93,6 @@ failure work_queue_topology::on_answer(const declaration& sent, const failure& a
             break;
         known = is_forbidden && !sent.is_passive ? state::forbidden : state::unusable;
         return {};
-    case role::replies:
-        break;
     }
     if (!is_usable)
         return answer;

@@ -11,31 +11,32 @@ namespace taskwire::detail {
 
 /// Decides which queues to check or declare before a task is published. It does no I/O.
 ///
-/// A queue is declared when the first task needs it. The work queue is created only by `open`,
-/// because a later deletion was intended. A user without the permission to declare a queue may
-/// still be able to publish to it, so publishing decides.
+/// A queue is declared when the first task needs it. The work queue is created only at its first
+/// check on a connection: the broker may have lost its data, whereas a later deletion was intended.
+/// A user without the permission to declare a queue may still be able to publish to it, so
+/// publishing decides.
 class work_queue_topology {
   public:
-    enum class role { work, failed, delay, high_priority_delay, replies };
+    enum class role { work, failed, delay, high_priority_delay };
     struct declaration {
         role of;
         task_format::planned_queue queue;
         bool is_passive = false;
     };
 
-    work_queue_topology(std::string queue, const work_queue_options& options,
-                        const std::string& reply_id);
+    work_queue_topology(std::string queue, const work_queue_options& options);
 
     /// Fails if no worker would accept the name. Only a valid name may be used with `next`.
     failure check_name() const;
     const std::string& queue() const { return queue_; }
-    const std::string& reply_queue() const { return replies_.name(); }
 
     /// Nothing if the task can be published.
     std::optional<declaration> next(const task_request& task) const;
     /// Takes an answer that is not `is_outage`. Returns why the task cannot be published, if so.
     failure on_answer(const declaration& sent, const failure& answer);
     void set_version(task_format::broker_version version) { version_ = version; }
+    /// `number` changes when the connection is lost.
+    void set_connection(std::uint64_t number);
     /// A queue may have been deleted: all are checked again.
     void forget() { states_.clear(); }
     void forget_work_queue() { states_.erase(queue_); }
@@ -52,12 +53,10 @@ class work_queue_topology {
     std::string queue_;
     queue_type type_;
     bool may_create_;
-    task_format::planned_queue replies_;
+    bool creates_;
+    std::uint64_t connection_ = 0;
     task_format::broker_version version_;
     std::map<std::string, state> states_; ///< by name
 };
-
-/// True if a request has failed only because the broker or the queue is unavailable.
-bool is_outage(const failure& answer);
 
 } // namespace taskwire::detail

@@ -9,7 +9,7 @@ namespace taskwire::detail {
 
 /// Chooses the certificate and key of a client's next login. Their files are read each time. If
 /// those fail, as in the middle of a rotation, the pair that has last logged in is tried.
-class client_certificate {
+class login_certificate {
   public:
     /// Returns the options with that pair in memory.
     const tls_options& begin_login(const tls_options& configured);

@@ -1,4 +1,4 @@
-#include <taskwire/detail/client_certificate.hpp>
+#include <taskwire/detail/login_certificate.hpp>
 
 #include <filesystem>
 #include <fstream>
@@ -23,14 +23,14 @@ void read_pem(const std::string& path, std::string& text) {
 
 } // namespace
 
-const tls_options& client_certificate::begin_login(const tls_options& configured) {
+const tls_options& login_certificate::begin_login(const tls_options& configured) {
     tried_ = falls_back_ && accepted_ ? *accepted_ : configured;
     read_pem(tried_.certificate_file, tried_.certificate_pem);
     read_pem(tried_.key_file, tried_.key_pem);
     return tried_;
 }
 
-bool client_certificate::end_login(std::error_code fault) {
+bool login_certificate::end_login(std::error_code fault) {
     if (!fault)
         accepted_ = tried_;
     const bool has_changed = accepted_ && (accepted_->certificate_pem != tried_.certificate_pem ||

@@ -1,0 +1,92 @@
+#include <filesystem>
+#include <fstream>
+#include <sstream>
+
+#include "played.hpp"
+#include "tls_identity.hpp"
+
+/// Tokens and client certificates that change while a client runs.
+namespace taskwire::test::rotation {
+namespace {
+
+std::string pem_of(std::string_view file) {
+    std::ostringstream text;
+    text << std::ifstream{certificate_path(file)}.rdbuf();
+    return text.str();
+}
+
+struct mutual_tls {
+    mutual_tls() {
+        identity.demand_client_certificate();
+        options.connect.endpoints[0].tls = true;
+        tls.ca_file = certificate_path("ca.pem");
+    }
+    bool accept() {
+        far = listener.accept();
+        if (!far.secure(identity)) {
+            far.hang_up();
+            return false;
+        }
+        far.open();
+        return true;
+    }
+    blocking::client connect() {
+        auto opening = aside([&] { return blocking::client{options}; });
+        accept();
+        return opening.get();
+    }
+
+    tls_identity identity;
+    server listener;
+    peer far;
+    client_options options = options_at(listener.port());
+    tls_options& tls = options.connect.tls;
+};
+
+} // namespace
+
+TEST_SUITE_BEGIN("scripted");
+
+TEST_CASE("a token is renewed before it expires, also after a failure of the provider") {
+    client_options options;
+    options.connect.credentials_provider =
+        [count = std::make_shared<int>()](proto::credentials& login) {
+            login.password = "token " + std::to_string(++*count);
+            login.expires_at = std::chrono::system_clock::now() + 3s;
+            return *count == 2 ? make_error_code(std::errc::io_error) : std::error_code{};
+        };
+    played with{{}, options};
+    CHECK(with.far.expect<spec::connection::update_secret>()->new_secret == "token 3");
+}
+
+TEST_CASE_FIXTURE(mutual_tls, "a client certificate and its key can be in memory") {
+    tls.certificate_pem = pem_of("client.pem") + pem_of("ca.pem") + pem_of("client.key");
+    CHECK_NOTHROW(connect());
+    tls.key_pem = pem_of("client-encrypted.key");
+    CHECK(says(thrown_by([&] { return connect(); }), "the private key from key_pem"));
+    tls.key_passphrase = "let me in";
+    CHECK_NOTHROW(connect());
+    tls.certificate_pem = "client.pem";
+    CHECK(says(thrown_by([&] { return connect(); }), "certificate from certificate_pem"));
+}
+
+TEST_CASE_FIXTURE(mutual_tls, "a client falls back to the certificate that has last logged in") {
+    const auto file = std::filesystem::temp_directory_path() /
+                      ("taskwire-rotated-" + std::to_string(listener.port()));
+    tls.certificate_file = file.string();
+    std::ofstream{file} << pem_of("client.pem") + pem_of("client.key");
+    const auto near = connect();
+    const std::string stranger = pem_of("client-stranger.pem");
+    for (const auto& broken : {std::string{}, stranger + pem_of("client.key"),
+                               stranger + pem_of("client-stranger.key")}) {
+        std::ofstream{file} << broken;
+        far.hang_up();
+        CHECK_FALSE(accept());
+        CHECK(accept());
+    }
+    std::filesystem::remove(file);
+}
+
+TEST_SUITE_END();
+
+} // namespace taskwire::test::rotation
