@@ -9,7 +9,7 @@ execute_process(COMMAND ${NM} -P --defined-only ${archive} OUTPUT_VARIABLE table
     COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX MATCHALL "\n[^ \n]+" names "${table}")
 list(TRANSFORM names STRIP)
-list(FILTER names INCLUDE REGEX "^_Z.*4asio|^(boost_)?asio_signal_handler$")
+list(FILTER names INCLUDE REGEX "^_Z.*asio|^(boost_)?asio_signal_handler$")
 list(REMOVE_DUPLICATES names)
 
 set(kept
@@ -24,7 +24,7 @@ foreach(pattern IN LISTS kept)
 endforeach()
 
 list(TRANSFORM names REPLACE ".+" "\\0 \\0.taskwire\n")
-file(WRITE ${archive}.names "\n" ${names})
+file(WRITE ${archive}.names "" ${names})
 execute_process(COMMAND ${OBJCOPY} --redefine-syms=${archive}.names ${archive}
     COMMAND_ERROR_IS_FATAL ANY)
 file(REMOVE ${archive}.names)
