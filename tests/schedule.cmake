@@ -5,7 +5,8 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     package-consumer.fetched simulation-fixed bench-broker producer-faults worker-cluster
     worker-health worker-lease worker-outage worker-pairs worker-retry worker-scheduling
     worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
-    worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday)
+    worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
+    chaos.cluster_calls broker.hosted)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
     worker-shared_limits
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults

@@ -9,6 +9,9 @@ set_target_properties(taskwire_chaos_load PROPERTIES OUTPUT_NAME taskwire-chaos-
 add_executable(taskwire_chaos_calls calls.cpp)
 set_target_properties(taskwire_chaos_calls PROPERTIES OUTPUT_NAME taskwire-chaos-calls)
 target_link_libraries(taskwire_chaos_calls PRIVATE taskwire::client taskwire_build)
+add_executable(taskwire_cluster_calls cluster_calls.cpp)
+set_target_properties(taskwire_cluster_calls PROPERTIES OUTPUT_NAME taskwire-cluster-calls)
+target_link_libraries(taskwire_cluster_calls PRIVATE taskwire::client taskwire_build)
 add_executable(taskwire_away_answers away_answers.cpp)
 set_target_properties(taskwire_away_answers PROPERTIES OUTPUT_NAME taskwire-away-answers)
 target_link_libraries(taskwire_away_answers PRIVATE taskwire::proto taskwire_build)
@@ -34,6 +37,8 @@ taskwire_add_test(chaos.features extra GROUP chaos ${own_broker}
     ${here}/chaos.py features:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
 taskwire_add_test(chaos.cluster extra GROUP chaos ${own_broker}
     ${here}/cluster.py library:${load} ${broker_sh})
+taskwire_add_test(chaos.cluster_calls extra GROUP chaos ${own_broker}
+    ${here}/cluster_calls.py $<TARGET_FILE:taskwire_cluster_calls> ${taskwire} ${broker_sh})
 taskwire_add_test(chaos.suspended extra GROUP chaos ${own_broker}
     ${here}/suspended_test.py ${load} ${broker_sh})
 taskwire_add_test(chaos.reconnections extra GROUP chaos ${own_broker}

@@ -4,8 +4,6 @@
 
 #include <asio/redirect_error.hpp>
 
-#include <algorithm>
-#include <optional>
 #include <utility>
 
 namespace taskwire::tools {
@@ -68,14 +66,11 @@ control_channel::publish(std::string_view queue, const message_copy& copy, std::
 asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue,
                                                           spec::basic::properties properties,
                                                           std::string_view body) {
-    std::optional<async_mutex::guard> turn;
-    if (turns_.is_locked() || !is_current() || body.size() > proven_size_) {
-        async_mutex::guard own = co_await turns_.lock();
-        while (awaits_confirm() && (!is_current() || body.size() > proven_size_))
+    if (turns_.is_locked() || !is_current()) {
+        const async_mutex::guard turn = co_await turns_.lock();
+        while (awaits_confirm() && !is_current())
             co_await confirmed_.wait();
         co_await open();
-        if (body.size() > proven_size_)
-            turn.emplace(std::move(own));
     }
     const connection_ptr connection = connection_.lock();
     const publisher on = publisher_;
@@ -83,15 +78,16 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     const spec::basic::publish method = to_queue(queue);
     ++publishing_count_;
     auto outcome = co_await on.publish(method, properties, body);
+    std::error_code fault = outcome.code();
+    if (refused_size(outcome.text())) // requests must wait until the publisher has a new channel
+        co_await on.ready(asio::redirect_error(asio::use_awaitable, fault));
     if (--publishing_count_ == 0)
         confirmed_.now();
     if (connection)
         connection->used_at = std::chrono::steady_clock::now();
-    if (outcome.confirmed() || outcome.what() == publish_outcome::kind::returned)
-        proven_size_ = std::max(proven_size_, body.size());
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
-                               (outcome.what() == publish_outcome::kind::refused &&
-                                outcome.code() != errc::header_exceeds_frame_max);
+                               (outcome.what() == publish_outcome::kind::refused && fault &&
+                                fault != errc::header_exceeds_frame_max);
     if (may_be_closed && used == generation_)
         publisher_ = {};
     co_return outcome;

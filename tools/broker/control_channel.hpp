@@ -96,9 +96,6 @@ class control_channel {
     async_mutex turns_;
     wake_up confirmed_;
     std::size_t publishing_count_ = 0;
-    /// A message above the broker's max_message_size closes the channel, so a larger one goes
-    /// alone.
-    std::size_t proven_size_ = 4096;
     bool lacks_channel_ = false;
 };
 

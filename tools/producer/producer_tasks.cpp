@@ -28,6 +28,7 @@ asio::awaitable<void> producer::await_room(const input_task& task) {
 
 bool producer::is_full(std::size_t size) const {
     if (blocked_ || overdue_ || !doubtful_.is_empty() ||
+        (results_ && !results_->replies().prepare()) ||
         (output_ && output_->pending() >= congestion_size) || rejects_.pending() >= congestion_size)
         return true;
     return ledger_.outstanding() > 0 &&
@@ -103,7 +104,7 @@ void producer::publish(input_task& task) {
         task.tracked.id = message.id;
     const std::string correlation_id = results_ ? std::to_string(number) : "";
     if (results_) {
-        message.properties.reply_to = results_->replies().queue();
+        message.properties.reply_to = results_->replies().queue_for(number);
         message.properties.correlation_id = correlation_id;
     }
     ledger_.add(std::move(task.tracked));

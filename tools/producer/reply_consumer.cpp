@@ -1,148 +1,114 @@
 #include <producer/reply_consumer.hpp>
 
-#include <broker/queue_stats.hpp>
-#include <broker/queues.hpp>
-#include <io/escalate.hpp>
-#include <task_format/format.hpp>
+#include <broker/errors.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
-#include <asio/post.hpp>
 #include <fmt/format.h>
 
 #include <utility>
-#include <variant>
 
 namespace taskwire::tools::producer {
 
-namespace {
-
-constexpr consumer_options reply_options{.prefetch_count = 1'000,
-                                         .delivery_bytes_max = std::size_t{4} << 20U,
-                                         .on_overflow = on_overflow::stop_reading};
-
-} // namespace
-
 reply_consumer::reply_consumer(const strand& executor, const producer_options& options,
                                connection_pool& pool, reporter& log, handlers report)
-    : strand_(executor),
-      options_(options),
+    : options_(options),
       pool_(pool),
       log_(log),
       report_(std::move(report)),
-      queue_(plan_reply_queue(options.queue, uuid_source().next())),
-      context_(make_advice_context(log.tool(), pool.broker(), queue_.name())),
-      watch_(executor, log, context_, options.shared.reconnect.value_or(wait_reconnect_default)) {
+      context_(make_advice_context(log.tool(), pool.broker(), options.queue)),
+      watch_(executor, log, context_, options.shared.reconnect.value_or(wait_reconnect_default)),
+      changed_(executor) {
     how_.recovery.reconnect_for = options.shared.reconnect.value_or(wait_reconnect_default).at_most;
     how_.recovery.start_for = std::chrono::milliseconds::zero();
     how_.on_event = [this](const any_client_event& event) { on_event(event); };
     watch_.set_quiet(true);
 }
 
-void reply_consumer::on_event(const any_client_event& event) {
-    watch_.on_event(event);
-    // The client would wait for an unavailable queue silently, and regardless of --reconnect.
-    if (consumer_ && std::holds_alternative<client_event::lost>(event))
-        consumer_.close(asio::detached); // consume() subscribes again
-}
-
 asio::awaitable<std::optional<advice>> reply_consumer::open() {
     try {
         client_ = co_await pool_.open_client(purpose::replies, how_);
+        reply_queues::handlers report{
+            .on_reply = report_.on_reply,
+            .on_change = [this] { is_open_ ? report_.on_change() : changed_.now(); },
+            .on_attempt = std::bind_front(&reply_consumer::on_attempt, this),
+            .on_lost = [this](const auto& queue, const failure& why, bool) { on_lost(queue, why); },
+            .is_awaited_up_to = report_.is_awaited_up_to};
+        queues_ = std::make_shared<reply_queues>(client_.shared().core(), options_.queue,
+                                                 std::move(report));
         watch_.on_opened();
-        client_.wait_closed([this](const close_reason&) { watch_.on_ended(); });
-        co_await declare(client_, queue_);
-        consumer_ = co_await client_.open_consumer(queue_.name(), reply_options);
+        client_.wait_closed([this](const close_reason& why) {
+            watch_.on_ended();
+            queues_->stop();
+            give_up(advise(why, context_));
+        });
     } catch (const error& fault) {
-        advice why = advise(fault, context_);
-        why.problem = "--wait needs a queue for the replies: " + why.problem;
-        co_return why;
+        give_up(advise(fault, context_));
     }
-    log_.detail(fmt::format("replies go to '{}'", queue_.name()));
-    asio::co_spawn(strand_, consume(), escalate);
-    co_return std::nullopt;
+    while (!obstacle_ && !prepare())
+        co_await changed_.wait();
+    is_open_ = !obstacle_;
+    if (obstacle_)
+        obstacle_->problem.insert(0, "--wait needs a queue for the replies: ");
+    co_return obstacle_;
 }
 
-/// Throws while the queue is unavailable; open_consumer() alone would wait for it.
-asio::awaitable<void> reply_consumer::subscribe_again() {
-    co_await watch_.reconnected(); // if the client has ended instead, the request says why
-    co_await read_counts(client_, queue_.name());
-    consumer_ = co_await client_.open_consumer(queue_.name(), reply_options);
-}
-
-/// Returns when the subscription has ended; subscribing again shows whether the queue is still
-/// there.
-asio::awaitable<void> reply_consumer::take_replies() {
-    const consumer from = consumer_;
-    try {
-        while (true) {
-            const delivery next = co_await from.next();
-            report_.on_reply(next);
-            acknowledge(next);
-        }
-    } catch (const error& fault) {
-        const bool may_be_there = fault.code() == errc::channel_closed ||
-                                  interruption_of(fault) != proto::interruption::gone;
-        if (is_closing_ || !may_be_there)
-            throw;
+void reply_consumer::on_attempt(const reply_queues::address& queue, const failure& what) {
+    if (!what) {
+        if (unavailable_since_.erase(queue.name) > 0)
+            log_.info(fmt::format("queue '{}' is back", queue.name));
+        return log_.detail(fmt::format("replies go to '{}'", queue.name));
     }
-}
-
-/// Replies that arrive together cost the broker one acknowledgement.
-void reply_consumer::acknowledge(delivery_id reply) {
-    if (std::exchange(unacknowledged_, reply))
+    if (!is_open_)
+        return on_lost(queue, what);
+    if (!is_away(error{what}))
         return;
-    asio::post(strand_, [this] {
-        if (const std::optional<delivery_id> latest = std::exchange(unacknowledged_, std::nullopt))
-            consumer_.ack_up_to(*latest, asio::detached);
-    });
+    const time_point now = std::chrono::steady_clock::now();
+    const auto [since, is_first] = unavailable_since_.emplace(queue.name, now);
+    const std::string problem = fmt::format("the reply queue '{}' is unavailable", queue.name);
+    const auto limit = how_.recovery.reconnect_for;
+    if (limit && now - since->second >= *limit && report_.is_awaited_up_to(queue.last_call))
+        give_up({problem, "start its node, and look for these tasks with taskwire failed"});
+    else if (is_first)
+        log_.warning(problem + "; trying again, while new tasks get another one");
 }
 
-asio::awaitable<void> reply_consumer::consume() {
-    try {
-        while (true) {
-            co_await take_replies();
-            std::function<asio::awaitable<void>()> again = [this] { return subscribe_again(); };
-            co_await watch_.repeat_until_done(std::move(again));
-        }
-    } catch (const error& fault) {
-        if (is_closing_)
-            co_return;
-        report_.on_lost(explain_loss(fault));
-    }
+void reply_consumer::on_lost(const reply_queues::address& queue, const failure& why) {
+    context_.queue = queue.name;
+    if (why.code == reply_code::not_found && is_open_)
+        give_up({fmt::format("the reply queue '{}' was deleted, or has expired", queue.name), {}});
+    else
+        give_up(advise(error{why}, context_));
 }
 
-advice reply_consumer::explain_loss(const error& fault) const {
-    if (is_away(fault))
-        return {fmt::format("the reply queue '{}' is unavailable", queue_.name()),
-                "start its node: workers cannot finish these tasks until it is back"};
-    if (fault.code() == reply_code::not_found)
-        return {fmt::format("the reply queue '{}' was deleted, or has expired", queue_.name()), {}};
-    return advise(fault, context_);
+void reply_consumer::give_up(const advice& why) {
+    if (std::exchange(is_open_, false))
+        report_.on_lost(why);
+    obstacle_ = obstacle_.value_or(why);
+    changed_.now();
 }
 
-/// The answer follows the deliveries on the same channel. A second consumer is that of a lost
-/// connection, and holds replies until the broker notices the loss.
 asio::awaitable<bool> reply_consumer::is_drained() {
-    const consumer on = consumer_;
-    const queue_counts counts = co_await read_queue_counts(on, queue_.name());
-    co_return counts.ready == 0 && counts.consumers == 1;
+    std::optional<bool> answer;
+    queues_->check_drained([&](bool is_drained) {
+        answer = is_drained;
+        changed_.now();
+    });
+    while (!answer.has_value())
+        co_await changed_.wait();
+    co_return *answer;
 }
 
 asio::awaitable<void> reply_consumer::close() {
-    is_closing_ = true;
+    is_open_ = false;
     if (!client_)
         co_return;
-    try {
-        if (is_connected() && consumer_) {
-            co_await consumer_.close();
-            const spec::queue::delete_ request{.queue = queue_.name()};
-            co_await client_.request(request);
-        }
-    } catch (const error& fault) {
-        log_.detail(
-            fmt::format("cannot delete '{}', which will expire: {}", queue_.name(), fault.what()));
-    }
+    bool is_closed = false;
+    queues_->close([&] {
+        is_closed = true;
+        changed_.now();
+    });
+    while (!is_closed)
+        co_await changed_.wait();
     client_.close(asio::detached);
 }
 

@@ -6,14 +6,17 @@
 #include <task_format/format.hpp>
 
 #include <taskwire/client.hpp>
+#include <taskwire/detail/reply_queues.hpp>
 
 #include <functional>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 
 namespace taskwire::tools::producer {
 
-/// The reply queue of --wait, and its consumer. It has a connection of its own, because a broker
+/// Receives the replies of --wait. It has a connection of its own, because a broker
 /// with an alarm reads no acknowledgements from one that publishes. If that is refused, it
 /// shares that of the publisher, and closes it in the end.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
@@ -25,50 +28,55 @@ class reply_consumer {
         std::function<void(const delivery&)> on_reply;
         /// No more replies can come.
         std::function<void(const advice&)> on_lost;
+        /// prepare() may succeed now.
+        std::function<void()> on_change;
+        /// Whether a task with this number, or a lower one, awaits its reply.
+        std::function<bool(std::uint64_t)> is_awaited_up_to;
     };
 
     reply_consumer(const strand& executor, const producer_options& options, connection_pool& pool,
                    reporter& log, handlers report);
 
-    const std::string& queue() const { return queue_.name(); }
-    /// False also while the node of the queue is down.
-    bool is_connected() const { return watch_.is_connected() && !watch_.is_in_outage(); }
+    /// False until a reply queue is available for the next task.
+    bool prepare() const { return queues_->prepare(); }
+    const std::string& queue_for(std::uint64_t task) { return queues_->assign(task)->name; }
+    /// False also while the node of a reply queue is down.
+    bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
 
     /// Returns what stands in the way, if anything does.
     asio::awaitable<std::optional<advice>> open();
     bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
     /// The publisher must pass these on if it shares its connection.
-    void on_event(const any_client_event& event);
+    void on_event(const any_client_event& event) { watch_.on_event(event); }
     /// Until now the publisher's connection has reported them.
     void report_outages() { watch_.set_quiet(false); }
     /// For questions to the broker, once it is open.
     const client& connection() const { return client_; }
     /// True if all replies that the broker has accepted so far have arrived.
-    /// *Errors*: throws taskwire::error.
     asio::awaitable<bool> is_drained();
-    /// Deletes the queue, if the broker can be reached.
+    /// Deletes the queues, if the broker can be reached.
     asio::awaitable<void> close();
 
   private:
-    asio::awaitable<void> subscribe_again();
-    asio::awaitable<void> take_replies();
-    void acknowledge(delivery_id reply);
-    asio::awaitable<void> consume();
-    advice explain_loss(const error& fault) const;
+    using reply_queues = taskwire::detail::reply_queues;
 
-    strand strand_;
+    void on_attempt(const reply_queues::address& queue, const failure& what);
+    void on_lost(const reply_queues::address& queue, const failure& why);
+    void give_up(const advice& why);
+
     const producer_options& options_;
     connection_pool& pool_;
     reporter& log_;
     handlers report_;
-    planned_queue queue_;
     advice_context context_;
     connection_watch watch_;
     client_options how_;
     client client_;
-    consumer consumer_;
-    std::optional<delivery_id> unacknowledged_; // the latest reply
-    bool is_closing_ = false;
+    std::shared_ptr<reply_queues> queues_;
+    wake_up changed_;
+    std::map<std::string, time_point> unavailable_since_; // by queue
+    std::optional<advice> obstacle_;
+    bool is_open_ = false;
 };
 
 } // namespace taskwire::tools::producer

@@ -25,7 +25,7 @@ namespace taskwire::tools::producer {
 class result_collector {
   public:
     struct handlers {
-        /// is_waiting() or the ledger's is_settled() may have changed.
+        /// is_waiting(), the reply queue or the ledger's is_settled() may have changed.
         std::function<void()> on_change;
         /// It waits for no more replies, and has said why: further tasks must not be published.
         std::function<void()> on_given_up;
@@ -35,6 +35,7 @@ class result_collector {
                      reporter& log, task_ledger& ledger, handlers report);
 
     reply_consumer& replies() { return replies_; }
+    const reply_consumer& replies() const { return replies_; }
 
     /// Call it when the replies are open, before the first task.
     asio::awaitable<void> prepare() { return silence_.read_baseline(); }

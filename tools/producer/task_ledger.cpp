@@ -43,6 +43,13 @@ bool task_ledger::any_awaited(const std::function<bool(const tracked_task&)>& ma
     return false;
 }
 
+bool task_ledger::is_awaited_up_to(std::uint64_t number) const {
+    for (std::size_t at = 0; at < entries_.size() && first_number_ + at <= number; ++at)
+        if (entries_[at].state == stage::awaited)
+            return true;
+    return false;
+}
+
 task_ledger::entry* task_ledger::find(std::uint64_t number, stage state) {
     if (number < first_number_ || number - first_number_ >= entries_.size())
         return nullptr;

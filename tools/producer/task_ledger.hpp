@@ -68,6 +68,7 @@ class task_ledger {
     tracked_task task(std::uint64_t number) const;
     /// Tests the tasks that await a reply, in input order, until one matches.
     bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
+    bool is_awaited_up_to(std::uint64_t number) const;
     bool is_settled() const { return entries_.empty(); }
     std::uint64_t awaited_count() const { return awaited_count_; }
     std::uint64_t missing_count() const { return missing_count_; }

@@ -46,7 +46,6 @@ struct reply_queues::entry : address {
     bool is_new = true; ///< it has never had a consumer
     bool may_exist = false;
     bool is_given_up = false;
-    std::uint64_t last_call = 0;
     time_point unavailable_from = never;
     time_point retry_at{};
     proto::growing_pause backoff{update_interval, std::chrono::seconds{2}};

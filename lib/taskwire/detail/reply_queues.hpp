@@ -23,6 +23,7 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     /// What a call knows about its reply queue.
     struct address {
         std::string name;
+        std::uint64_t last_call = 0;
         bool was_unavailable = false;
     };
     struct handlers {

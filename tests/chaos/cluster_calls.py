@@ -1,0 +1,113 @@
+#!/usr/bin/env python3
+"""Calls of a work_queue and of producer --wait on a cluster of three nodes, while the node of their reply queue is down.
+
+Each call must end once. Calls that start during the outage, and another producer's tasks, must be done within 15 s.
+
+Usage: cluster_calls.py CALLS TASKWIRE BROKER_SH [--stops N] [--down SECONDS] [--rate PER_SECOND] [--reply-timeout TIME]
+"""
+import argparse
+import contextlib
+import itertools
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+from chaos_support import LONG, meanwhile, until
+from cluster import QUEUE, Cluster
+
+LATENCY_MAX_S = 15
+HANDLER = """import sys
+for line in sys.stdin:
+    ticket, body = line.split()
+    print(f"{body}\\ntask-done {ticket} 0", flush=True)
+"""
+
+
+class Caller:
+    """A program that takes numbers on stdin, and prints each when its call has ended."""
+
+    def __init__(self, stack, name, command):
+        self.name, self.started, self.ends = name, [], []
+        self.process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                            text=True, bufsize=1))
+        stack.callback(self.process.kill)
+        self.reader = threading.Thread(target=self.read)
+        self.reader.start()
+
+    def read(self):
+        for line in self.process.stdout:
+            number, _, error = line.strip().partition(" ")
+            self.ends.append((int(number), error, time.monotonic()))
+
+    def call(self):
+        print(len(self.started), file=self.process.stdin)
+        self.started.append(time.monotonic())
+
+    def judge(self, down_at):
+        """Returns the longest time that a call has taken since the node was down."""
+        status = self.process.wait(timeout=300)
+        self.reader.join()
+        assert len({number for number, _, _ in self.ends}) == len(self.ends), "a call has ended twice"
+        # The producer prints no line for a missing result.
+        assert status == (0 if len(self.ends) == len(self.started) else 75), (self.name, status)
+        errors = [error for _, error, _ in self.ends if error]
+        assert all("its reply queue has been down" in each for each in errors), errors[:3]
+        answered = {number: at for number, error, at in self.ends if not error}
+        slowest = max(answered.get(number, float("inf")) - at for number, at in enumerate(self.started) if at > down_at)
+        print(f"  {self.name}: {len(answered)} of {len(self.started)} answered; new calls took up to {slowest:.1f} s",
+              flush=True)
+        return slowest
+
+
+def survive(arguments, cluster, node, fault):
+    others = [each.url for each in cluster.nodes if each is not node]
+    urls = ",".join([node.url, *others])
+    wait = [arguments.taskwire, "producer", "-q", "--wait", QUEUE, "-u"]
+    with contextlib.ExitStack() as stack:
+        callers = [Caller(stack, "work_queue", [arguments.calls, urls, QUEUE, str(arguments.down + 20)]),
+                   Caller(stack, "producer --wait", [*wait, urls]),
+                   Caller(stack, "another node's producer", [*wait, others[0]])]
+
+        def tick():
+            for each in callers:
+                each.call()
+            time.sleep(1 / arguments.rate)
+
+        until(lambda: all(len(each.ends) > 20 for each in callers), "the first results", tick)
+        meanwhile(tick, fault)
+        down_at = time.monotonic()
+        while time.monotonic() < down_at + arguments.down:
+            tick()
+        for each in callers:
+            each.process.stdin.close()
+        node.do("resume")
+        return max(each.judge(down_at) for each in callers)
+
+
+def main():
+    parser = argparse.ArgumentParser(usage=__doc__)
+    for name in ("calls", "taskwire", "broker_sh"):
+        parser.add_argument(name)
+    parser.add_argument("--stops", type=int, default=3 if LONG else 0, help="before one node is killed")
+    parser.add_argument("--down", type=int, default=60 if LONG else 20)
+    parser.add_argument("--rate", type=int, default=45)
+    parser.add_argument("--reply-timeout", default="5s")
+    arguments = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        cluster = stack.enter_context(contextlib.closing(Cluster(arguments.broker_sh, folder)))
+        worker = stack.enter_context(subprocess.Popen([
+            arguments.taskwire, "worker", "-qu", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
+            "-j", "4", "--prefetch", "32", "--reply-timeout", arguments.reply_timeout, QUEUE, sys.executable, "-Sc", HANDLER]))
+        stack.callback(worker.kill)
+        slowest = 0
+        for kind, node in zip(["stop"] * arguments.stops + ["kill"], itertools.cycle(cluster.nodes)):
+            print(kind, flush=True)
+            fault = node.stop_alone if kind == "stop" else lambda: node.do("kill")
+            slowest = max(slowest, survive(arguments, cluster, node, fault))
+        assert slowest <= LATENCY_MAX_S, f"a new call has taken {slowest:.1f} s"
+
+
+if __name__ == "__main__":
+    main()
