@@ -14,7 +14,8 @@ set(TASKWIRE_ASIO_VERSION ${version} PARENT_SCOPE)
 # signature. clang finds asio::awaitable only when told that coroutines exist.
 set(definitions ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1 ASIO_DISABLE_STD_ALIGNED_ALLOC)
 if(CMAKE_EXECUTABLE_FORMAT STREQUAL "ELF" AND CMAKE_NM AND CMAKE_OBJCOPY)
-    set(hide_asio ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY}
+    set(hide_asio ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY} -D AR=${CMAKE_AR}
+        -D PUBLIC_ASIO=$<TARGET_OBJECTS:taskwire_public_asio>
         -P ${CMAKE_CURRENT_LIST_DIR}/TaskwireHideAsio.cmake)
     set(own_definitions ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED)
     target_compile_options(taskwire_client PRIVATE -fno-lto) # objcopy needs machine code
@@ -59,6 +60,15 @@ if(WIN32)
 endif()
 target_compile_definitions(taskwire_client PUBLIC ${definitions} PRIVATE ${own_definitions})
 set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
+
+if(hide_asio)
+    add_library(taskwire_public_asio OBJECT taskwire/detail/public_asio.cpp)
+    set_target_properties(taskwire_public_asio PROPERTIES POSITION_INDEPENDENT_CODE ON UNITY_BUILD OFF)
+    target_compile_definitions(taskwire_public_asio PRIVATE ${definitions} ${own_definitions})
+    target_include_directories(taskwire_public_asio SYSTEM PRIVATE ${bridge} ${TASKWIRE_ASIO_INCLUDE_DIR})
+    target_link_libraries(taskwire_public_asio PRIVATE OpenSSL::SSL taskwire_build)
+    add_dependencies(taskwire_client taskwire_public_asio)
+endif()
 
 # Our own programs share the archive's Asio, which saves compile time. It is hidden when installed.
 if(PROJECT_IS_TOP_LEVEL)

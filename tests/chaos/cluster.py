@@ -36,7 +36,8 @@ class Cluster:
                 self.nodes.append(Broker(script, os.path.join(folder, f"node{index}"), first, CONF,
                                          ERL))
             first.declare(QUEUE, "quorum")
-            members = first.eval(f"{self.queue()}, length(maps:get(nodes, amqqueue:get_type_state(Q))).")
+            members = first.eval(f"{self.queue()}, N = maps:get(nodes, amqqueue:get_type_state(Q)), "
+                                 "if is_map(N) -> map_size(N); true -> length(N) end.")
             if int(members) != 3:
                 raise AssertionError(f"the queue has {members} members, not 3")
         except BaseException:

@@ -83,7 +83,7 @@ def survive(arguments, cluster, node, fault):
         for each in callers:
             each.process.stdin.close()
         node.do("resume")
-        return max(each.judge(down_at) for each in callers)
+        return max(each.judge(down_at + 1) for each in callers)  # a killed node takes a moment to end
 
 
 def main():

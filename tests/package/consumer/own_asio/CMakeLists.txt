@@ -22,6 +22,13 @@ endfunction()
 
 add_servers(same ${TASKWIRE_ASIO_INCLUDE_DIR} blocking shared_context)
 
+# Hand-written build files for 0.3.0 have these flags, and take Asio's functions from the archive.
+add_executable(separate server.cpp shared_context.cpp)
+target_compile_definitions(separate PRIVATE ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED
+    TASKWIRE_INSTALLED)
+target_link_libraries(separate PRIVATE taskwire::client)
+add_custom_command(TARGET own_asio POST_BUILD COMMAND separate)
+
 # Without a real other version, a copy with another layout of its core classes stands in.
 set(other "$ENV{TASKWIRE_NEWER_ASIO}")
 if(NOT other)
