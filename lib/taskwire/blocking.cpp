@@ -440,7 +440,9 @@ void client::stop_on_signals(std::initializer_list<int> signals) const {
 }
 
 void client::close(timeout within) const {
-    await_operation(state_, "the connection to close", within, &client_core::close);
+    await_operation(state_,
+                    "the connection to close; unconfirmed messages and tasks may not have arrived",
+                    within, &client_core::close);
 }
 
 } // namespace taskwire::blocking

@@ -228,7 +228,8 @@ class client {
     void stop_on_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}) const;
 
     /// Closes in good order and for good; calls that wait in other threads end. It first submits
-    /// the started tasks of its work queues, and throws if one of them fails.
+    /// the tasks that its work queues have in flight, and throws if one fails. Only `pending::get`
+    /// reports an earlier failure.
     void close(timeout within = {}) const;
 
   private:

@@ -99,7 +99,7 @@ class client : public detail::settling<client> {
     /// nothing.
     void reconnect_now() const;
 
-    /// Closes in good order and for good. It first submits the started tasks of its work queues,
+    /// Closes in good order and for good. It first submits the pending tasks of its work queues,
     /// and fails if one of them does. Completes with (error).
     asio::awaitable<void> close() const;
     template <class Token = asio::use_awaitable_t<>>

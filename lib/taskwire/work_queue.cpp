@@ -64,7 +64,9 @@ void pending<Result>::cancel() const {
     if (task_->has_ended)
         return;
     task_->core->cancel(task_->operation);
-    task_->fault.code = make_error_code(std::errc::operation_canceled); // in place of Asio's
+    // The blocking API cannot name Asio's code.
+    task_->fault = detail::failure_with(make_error_code(std::errc::operation_canceled),
+                                        reason_of(task_->fault).text);
 }
 
 template class pending<std::string>;

@@ -140,6 +140,19 @@ TEST_CASE("the last handle waits for outcomes, then closes in good order") {
     ending.get();
 }
 
+TEST_CASE("the outcome of each oversized message names its own size") {
+    played with;
+    const blocking::batch batch{with.open_publisher()};
+    batch.publish({}, {}, std::string(2'000, 'x'));
+    batch.publish({}, {}, std::string(9'000, 'x'));
+    with.far.expect_message();
+    with.far.send(
+        1, spec::channel::close{406, "message size 2000 is larger than max size 1024", 60, 40});
+    const auto refused = batch.wait();
+    CHECK(refused.at(0).outcome.text().starts_with("message size 2000 is"));
+    CHECK(refused.at(1).outcome.text().starts_with("message size 9000 is"));
+}
+
 TEST_CASE("the last handle gives up on a silent broker") {
     played with{{.call_timeout = 3s}};
     with.near->stop_on_signals({SIGINT});

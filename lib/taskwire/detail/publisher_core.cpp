@@ -15,6 +15,16 @@ publish_outcome refused(std::error_code why) {
     return publish_outcome{kind::refused, why, why.message()};
 }
 
+/// The broker's text names the size of the first oversized message, but refuses all of them.
+std::string with_own_size(std::string text, const outgoing* message) {
+    constexpr std::string_view label = "message size ";
+    if (auto at = text.find(label); at != std::string::npos && message != nullptr) {
+        at += label.size();
+        text.replace(at, text.find(' ', at) - at, std::to_string(message->body().size()));
+    }
+    return text;
+}
+
 std::uint64_t& counter_of(kind what, counters& all) {
     switch (what) {
     case kind::confirmed:
@@ -241,7 +251,10 @@ void publisher_core::tell_outcomes(std::error_code code, std::string_view if_sen
         case kind::unknown:
             return publish_outcome{kind::unknown, code, std::string{if_sent}};
         case kind::refused:
-            return publish_outcome{kind::refused, code, std::string{if_not}};
+            return publish_outcome{
+                kind::refused, code,
+                with_own_size(std::string{if_not},
+                              ended_ ? nullptr : entries_[message.which].message.get())};
         }
         return publish_outcome{kind::confirmed};
     };

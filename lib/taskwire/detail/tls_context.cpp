@@ -47,9 +47,15 @@ const char* c_str_or_null(const std::string& path) {
     return path.empty() ? nullptr : path.c_str();
 }
 
+struct passphrase_source {
+    const std::string& text;
+    bool was_asked = false;
+};
+
 /// Without a callback OpenSSL would ask for the passphrase on the terminal, and wait.
-int give_passphrase(char* to, int size, int, void* options) {
-    const auto& passphrase = static_cast<const tls_options*>(options)->key_passphrase;
+int give_passphrase(char* to, int size, int, void* source) {
+    auto& [passphrase, was_asked] = *static_cast<passphrase_source*>(source);
+    was_asked = true;
     if (passphrase.size() > static_cast<std::size_t>(size))
         return -1;
     std::copy(passphrase.begin(), passphrase.end(), to);
@@ -121,12 +127,12 @@ struct pem_source {
     }
 };
 
-bool use_chain(SSL_CTX* context, BIO* from, void* options) {
+bool use_chain(SSL_CTX* context, BIO* from, passphrase_source& passphrase) {
     using certificate = std::unique_ptr<X509, decltype(&X509_free)>;
     if (from == nullptr)
         return false;
     const auto next = [&] {
-        return certificate{PEM_read_bio_X509_AUX(from, nullptr, give_passphrase, options),
+        return certificate{PEM_read_bio_X509_AUX(from, nullptr, give_passphrase, &passphrase),
                            X509_free};
     };
     if (const auto own = next(); !own || SSL_CTX_use_certificate(context, own.get()) != 1)
@@ -140,11 +146,11 @@ bool use_chain(SSL_CTX* context, BIO* from, void* options) {
     return true;
 }
 
-bool use_key(SSL_CTX* context, BIO* from, void* options) {
+bool use_key(SSL_CTX* context, BIO* from, passphrase_source& passphrase) {
     if (from == nullptr)
         return false;
     const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key{
-        PEM_read_bio_PrivateKey(from, nullptr, give_passphrase, options), EVP_PKEY_free};
+        PEM_read_bio_PrivateKey(from, nullptr, give_passphrase, &passphrase), EVP_PKEY_free};
     return key && SSL_CTX_use_PrivateKey(context, key.get()) == 1;
 }
 
@@ -156,11 +162,12 @@ diagnosis use_client_certificate(SSL_CTX* context, const tls_options& options) {
         return {};
     if (chain.empty())
         return {errc::tls_options_refused, "a private key is given without a certificate"};
-    auto* const for_passphrase = const_cast<tls_options*>(&options);
-    if (!use_chain(context, chain.open().get(), for_passphrase))
+    passphrase_source passphrase{options.key_passphrase};
+    if (!use_chain(context, chain.open().get(), passphrase))
         return refused("cannot read the client certificate from " + chain.name());
-    if (!use_key(context, key.open().get(), for_passphrase))
-        return refused("wrong passphrase, or cannot read the private key from " + key.name());
+    if (!use_key(context, key.open().get(), passphrase))
+        return refused(std::string{passphrase.was_asked ? "wrong passphrase, or " : ""} +
+                       "cannot read the private key from " + key.name());
     if (SSL_CTX_check_private_key(context) != 1)
         return refused("the key in " + key.name() + " belongs to another certificate");
     return {};

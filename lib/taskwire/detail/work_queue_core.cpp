@@ -329,7 +329,7 @@ void work_queue_core::fail(task_map::iterator which, const failure& why) {
     reason.code = why.code;
     reason.text += (reason.text.empty() ? "task '" : "; task '") + printable(task.request.id);
     if (task.arrived == arrival::confirmed)
-        reason.text += "' was submitted, and is not cancelled";
+        reason.text += "' was submitted, and can still run";
     else if (task.arrived == arrival::unknown || task.publishing != 0)
         reason.text += "' is not confirmed, but may still run";
     else
@@ -377,11 +377,16 @@ void work_queue_core::expire(task_map::iterator late) {
 
 void work_queue_core::on_queue_checked(const failure& answer) {
     const bool is_gone = answer.code == reply_code::not_found && !is_outage(answer);
-    const auto gone = failure_with(errc::call_timed_out,
-                                   "queue '" + printable(topology_.queue()) + "' was deleted");
-    for (const task_number number : std::exchange(overdue_, {}))
-        if (const auto late = tasks_.find(number); late != tasks_.end())
-            fail(late, is_gone ? gone : explain_timeout(late->second));
+    const auto gone =
+        failure_with(errc::call_timed_out, "queue '" + printable(topology_.queue()) +
+                                               "' was deleted after the task was submitted");
+    for (const task_number number : std::exchange(overdue_, {})) {
+        const auto late = tasks_.find(number);
+        if (late != tasks_.end() && is_gone)
+            complete(late, gone);
+        else if (late != tasks_.end())
+            fail(late, explain_timeout(late->second));
+    }
 }
 
 void work_queue_core::cancel(operation_id operation) {
