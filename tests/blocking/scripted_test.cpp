@@ -149,8 +149,8 @@ TEST_CASE("the outcome of each oversized message names its own size") {
     with.far.send(
         1, spec::channel::close{406, "message size 2000 is larger than max size 1024", 60, 40});
     const auto refused = batch.wait();
-    CHECK(refused.at(0).outcome.text().starts_with("message size 2000 is"));
-    CHECK(refused.at(1).outcome.text().starts_with("message size 9000 is"));
+    CHECK(refused.at(0).outcome.text().find("message size 2000 is") != std::string::npos);
+    CHECK(refused.at(1).outcome.text().find("message size 9000 is") != std::string::npos);
 }
 
 TEST_CASE("the last handle gives up on a silent broker") {

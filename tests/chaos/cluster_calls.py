@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Calls of a work_queue and of producer --wait on a cluster of three nodes, while the node of their reply queue is down.
+"""Calls of a work_queue and of producer --wait on three nodes, while the node of their reply queue is down.
 
 Each call must end once. Calls that start during the outage, and another producer's tasks, must be done within 15 s.
 
@@ -99,7 +99,8 @@ def main():
         cluster = stack.enter_context(contextlib.closing(Cluster(arguments.broker_sh, folder)))
         worker = stack.enter_context(subprocess.Popen([
             arguments.taskwire, "worker", "-qu", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
-            "-j", "4", "--prefetch", "32", "--reply-timeout", arguments.reply_timeout, QUEUE, sys.executable, "-Sc", HANDLER]))
+            "-j", "4", "--prefetch", "32", "--reply-timeout", arguments.reply_timeout,
+            QUEUE, sys.executable, "-Sc", HANDLER]))
         stack.callback(worker.kill)
         slowest = 0
         for kind, node in zip(["stop"] * arguments.stops + ["kill"], itertools.cycle(cluster.nodes)):

@@ -21,6 +21,7 @@ TEST_SUITE("publisher") {
         limits.unsent_bytes_max = 200'000;
         limits.waiting_count_max = 1;
         publishing with{limits};
+        with.prove_size(body);
         // With callbacks: futures complete on another thread, in no order.
         asio::post(with.to.get_executor(), [&] {
             for (std::size_t i = 0; i < count; ++i)
@@ -42,7 +43,7 @@ TEST_SUITE("publisher") {
         for (std::size_t i = 0; i < published; ++i)
             with.expect(body);
         take(std::move(room));
-        with.far.send(1, b::ack{published, true});
+        with.far.send(1, b::ack{1 + published, true});
         CHECK(take(settled.get_future()) == published);
     }
 
@@ -65,6 +66,7 @@ TEST_SUITE("publisher") {
         publisher_options limits;
         limits.unsent_bytes_max = limits.unconfirmed_bytes_max = std::size_t{1} << 30U;
         publishing with{limits};
+        with.prove_size(expected);
         asio::post(with.to.get_executor(), [&] {
             for (std::size_t i = 0; i < count; ++i) {
                 std::string body = expected;
@@ -80,7 +82,7 @@ TEST_SUITE("publisher") {
         take(published.get_future());
         for (std::size_t i = 0; i < count; ++i)
             CHECK((with.far.expect_message().body == expected));
-        with.far.send(1, b::ack{count, true});
+        with.far.send(1, b::ack{1 + count, true});
         take(confirmed.get_future());
     }
 }

@@ -28,6 +28,14 @@ class publishing : public connected {
     /// The next thing on the wire must be the message with this body.
     void expect(std::string_view body) { CHECK(far.expect_message().body == body); }
 
+    /// Confirms the first message, after which others of its size need not go out alone.
+    void prove_size(const std::string& body) {
+        auto outcome = publish(body);
+        expect(body);
+        far.send(1, spec::basic::ack{1});
+        take(std::move(outcome));
+    }
+
     publisher to;
 
   private:

@@ -64,8 +64,8 @@ void client_core::start(operation_id operation, close_callback opened) {
     opened_.add(operation, std::move(opened));
     lost_at_ = now();
     if (options_.connect.endpoints.empty()) {
-        const close_reason why{
-            make_error_code(asio::error::invalid_argument), "no endpoint is given", false, {}};
+        const std::error_code code = make_error_code(asio::error::invalid_argument);
+        const close_reason why{code, "no endpoint is given", false, {}};
         return on_action(recovery_action::give_up{why});
     }
     drive(recovery_event::start{});
