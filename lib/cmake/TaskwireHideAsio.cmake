@@ -11,13 +11,13 @@ execute_process(COMMAND ${NM} -P --defined-only ${archive} OUTPUT_VARIABLE table
     COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX MATCHALL "\n[^ \n]+" names "${table}")
 list(TRANSFORM names STRIP)
-list(FILTER names INCLUDE REGEX "^_Z.*asio|^(boost_)?asio_signal_handler$")
+list(FILTER names INCLUDE REGEX "^_Z.*asio|^(boost_)?asio_")
 list(REMOVE_DUPLICATES names)
 
 set(kept
     "taskwire"                         # our API, and templates of our types
     # The two copies must agree on these if they share an io_context:
-    "^_ZT[IS]" "2idE$"                 # the identities of types and services
+    "^_ZT[IS]" "service_base.*2idE$"   # the identities of types and services
     "4top_E$" "tss_ptr.*6value_E$"     # what runs in this thread
     "categoryEvE8instance$"            # error categories
     "openssl_init_base8instanceEvE4init$")
