@@ -64,7 +64,8 @@ class Caller:
 def survive(arguments, cluster, node, fault):
     others = [each.url for each in cluster.nodes if each is not node]
     urls = ",".join([node.url, *others])
-    wait = [arguments.taskwire, "producer", "-q", "--wait", QUEUE, "-u"]
+    # A queue can keep counting the consumers of a killed node; the producer then cannot know that results are missing.
+    wait = [arguments.taskwire, "producer", "-q", "--wait", "--wait-timeout", f"{arguments.down + 60}s", QUEUE, "-u"]
     with contextlib.ExitStack() as stack:
         callers = [Caller(stack, "work_queue", [arguments.calls, urls, QUEUE, str(arguments.down + 20)]),
                    Caller(stack, "producer --wait", [*wait, urls]),
