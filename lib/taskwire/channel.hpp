@@ -112,6 +112,8 @@ class channel {
     explicit operator bool() const { return static_cast<bool>(handle_); }
 
   private:
+    friend class consumer;
+
     asio::awaitable<void> publish_owned(detail::outgoing message) const;
     template <class Token>
     auto publish_owned(detail::outgoing message, Token&& token) const;

@@ -32,6 +32,12 @@ class consumer : public detail::settling<consumer> {
     template <class Token = asio::use_awaitable_t<>>
     static auto open(const connection& on, std::string_view queue, const consumer_options& options,
                      Token&& token);
+    /// Consumes without acknowledgements on an open channel, which any number of such consumers can
+    /// share. The consumer is cancelled when its last handle is gone; a failure to open it,
+    /// `close`, the end of `run` and an overflow close the channel for all. Completes with (error,
+    /// consumer).
+    template <class Token = asio::use_awaitable_t<>>
+    static auto open_no_ack(const channel& on, std::string_view queue, Token&& token = {});
 
     /// Completes with (error, delivery).
     asio::awaitable<delivery> next() const { return detail::wait_next(handle_.core()); }
@@ -167,6 +173,22 @@ auto consumer::open(const connection& on, std::string_view queue, const consumer
                     done(what,
                          what ? consumer{} : consumer{detail::handle{std::move(core), above}});
                 });
+        });
+}
+
+template <class Token>
+auto consumer::open_no_ack(const channel& on, std::string_view queue, Token&& token) {
+    const consumer_options options{.prefetch_count = 0, .no_ack = true};
+    return detail::initiate<consumer>(
+        on.handle_.core(), std::forward<Token>(token),
+        [above = on.handle_.guard(), wanted = detail::consumer_request{queue, options}](
+            detail::channel_core& self, detail::operation_id operation, auto done) mutable {
+            const auto core =
+                std::make_shared<detail::consumer_core>(self.queue(), std::move(wanted));
+            core->join(self.shared_from_this(), operation,
+                       [done = std::move(done), core, above](const failure& what) mutable {
+                           done(what, what ? consumer{} : consumer{detail::handle{core, above}});
+                       });
         });
 }
 

@@ -46,6 +46,32 @@ TEST_SUITE("consume") {
         CHECK(with.count(queue) == 0);
     }
 
+    TEST_CASE("consumers that share a channel end one by one, or with the channel") {
+        on_broker with;
+        const auto queue = with.new_queue();
+        const auto on = with.open_channel();
+        std::vector<consumer> all(4);
+        for (consumer& each : all)
+            each = take(consumer::open_no_ack(on, queue, use_future));
+        fill(with, queue, 4);
+        std::set<std::string> bodies;
+        for (const consumer& each : all)
+            bodies.emplace(take(each.next(use_future)).body());
+        CHECK(bodies.size() == 4);
+
+        all.pop_back();
+        take(all.back().cancel(use_future));
+        const q::declare question{.queue = queue, .passive = true};
+        CHECK(take(on.request(question, use_future))->consumer_count == 2);
+
+        CHECK_THROWS(take(consumer::open_no_ack(on, queue + "-missing", use_future)));
+        for (const consumer& each : {all[0], all[1]}) {
+            CHECK_THROWS(take(each.next(use_future)));
+            CHECK(each.reason().value_or(close_reason{}).code == reply_code::not_found);
+        }
+        CHECK(with.count(queue) == 0);
+    }
+
     TEST_CASE("properties come back as they went") {
         on_broker with;
         const auto queue = with.new_queue();

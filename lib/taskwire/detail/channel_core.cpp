@@ -6,6 +6,8 @@
 #include <taskwire/detail/session.hpp>
 #include <taskwire/proto/find_consumer.hpp>
 
+#include <set>
+
 namespace taskwire::detail {
 
 channel_core::channel_core(std::shared_ptr<session> owner, proto::channel_id id)
@@ -148,8 +150,10 @@ void channel_core::on_closed(std::shared_ptr<const close_reason> reason) {
         calls->on_closed();
     if (const auto publisher = std::exchange(publisher_, nullptr))
         publisher->on_closed();
-    if (const auto by_tag = std::exchange(consumers_, {}); !by_tag.empty())
-        by_tag.begin()->second->on_closed();
+    std::set<const consumer_core*> notified;
+    for (const auto& [tag, consumer] : std::exchange(consumers_, {}))
+        if (notified.insert(consumer.get()).second)
+            consumer->on_closed();
     close_waiters_.complete_all({});
 }
 

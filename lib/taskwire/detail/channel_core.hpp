@@ -75,7 +75,7 @@ class channel_core : public std::enable_shared_from_this<channel_core> {
     final_reason why_ended_;
     std::shared_ptr<publisher_core> publisher_;
     std::shared_ptr<rpc_core> calls_;
-    /// One consumer, which has several tags while its prefetch changes.
+    /// A consumer has several tags while its prefetch changes.
     std::map<std::string, std::shared_ptr<consumer_core>, std::less<>> consumers_;
     waiters<> close_waiters_;
     bool flow_active_ = true;

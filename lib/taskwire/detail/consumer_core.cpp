@@ -120,7 +120,10 @@ void consumer_core::leave_keeper() {
 }
 
 void consumer_core::release(std::shared_ptr<void> held) {
-    close(0, [held = std::move(held)](const failure&) {});
+    close_callback done = [held = std::move(held)](const failure&) {};
+    if (shares_channel_)
+        return stop(0, std::move(done));
+    close(0, std::move(done));
 }
 
 void consumer_core::cancel(operation_id operation) {

@@ -70,6 +70,8 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
 
     /// Starts, or starts again, on an open channel: qos, then consume.
     void start(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
+    /// Starts on a channel that has other users.
+    void join(std::shared_ptr<channel_core> channel, operation_id operation, close_callback done);
     /// The callbacks of a client that starts it again after its connection was lost, or after a
     /// late acknowledgement closed its channel.
     struct keeper {
@@ -172,6 +174,7 @@ class consumer_core : public std::enable_shared_from_this<consumer_core> {
     std::uint16_t prefetch_sent_ = 0; ///< on this channel
     std::uint16_t demand_ = 0;        ///< deliveries until it pauses; see `on_demand`
     bool has_begun_ = false;
+    bool shares_channel_ = false;
     bool belongs_to_client_ = false;
     bool is_renewal_due_ = false;
     bool was_paused_ = false; ///< by our own basic.cancel, since the last basic.consume

@@ -47,6 +47,19 @@ void consumer_core::start(std::shared_ptr<channel_core> channel, operation_id op
                       });
 }
 
+/// After a cancelled wait the broker has a consumer whose tag nobody knows, and which would swallow
+/// messages. Only closing the channel ends it.
+void consumer_core::join(std::shared_ptr<channel_core> channel, operation_id operation,
+                         close_callback done) {
+    channel_ = std::move(channel);
+    shares_channel_ = true;
+    consume(operation, [on = channel_, done = std::move(done)](const failure& what) mutable {
+        if (what)
+            on->release();
+        done(what);
+    });
+}
+
 /// The consumer is registered while the reply is handled, before any delivery can follow it.
 void consumer_core::consume(operation_id operation, close_callback done) {
     if (life_.wants(aim::rest) && !ended_) { // it only needs the channel
