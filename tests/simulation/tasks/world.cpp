@@ -34,6 +34,7 @@ constexpr std::array regression_seeds{
     regression{9123432263, "the same, with several queues"},
     regression{9123210075, "a new consumer's delivery was taken as proof of older acks"},
     regression{2438856272364859, "a task that timed out after its run was rerun for ever"},
+    regression{7011155, "the simulation took a permit that was given up for a dead one"},
     regression{14515, "a fetch filled the batch of a task that had to run alone"},
     regression{8636, "the same, when its permit had just become free"},
     regression{37722, "a polled queue used the prefetch that consumers had been given"},
