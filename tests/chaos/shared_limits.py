@@ -3,7 +3,7 @@
 of each limit that was used, but asserts only what holds on a loaded machine, too.
 
 Usage: shared_limits.py TASKWIRE BROKER_SH PART...
-A part is jobs, faults, rates, waiting or cluster; cluster must come last.
+A part is jobs, faults, rates, burst, waiting or cluster; cluster must come last.
 """
 import contextlib
 import os
@@ -25,14 +25,14 @@ MEASURED_S = 30
 class Group:
     """Workers of one queue, under one limit."""
 
-    def __init__(self, stack, urls, option, limit, run_s, task_count=5000, worker_count=6):
+    def __init__(self, stack, urls, option, limit, run_s, task_count=5000, worker_count=6, options=()):
         self.stack, self.urls, self.limit = stack, urls, limit
         self.name = f"{option} {limit}, tasks of {run_s} s"
         self.ledger = RunLedger(stack.enter_context(tempfile.TemporaryDirectory()))
         queue = uuid.uuid4().hex
         subprocess.run([TASKWIRE, "producer", "-q", "--url", urls[0], "--create", queue], input=b"x\n" * task_count,
                        check=True)
-        self.arguments = ["-q", "-j", "4", option, str(limit), queue,
+        self.arguments = ["-q", "-j", "4", option, str(limit), *options, queue,
                           *self.ledger.command(f"sleep {run_s}" if run_s else ":")]
         self.workers = {}
         for _ in range(worker_count):
@@ -121,6 +121,19 @@ def rates(stack, node):
             assert started <= expected + count / window_s + 1
 
 
+def burst(stack, node):
+    group = Group(stack, [node.url], "--shared-rate", "30/m", 0, 200, options=("--shared-burst", "30"))
+    deadline = time.time() + 300
+    while len(group.ledger.starts()) < 120:
+        assert time.time() < deadline, "the quota is not used"
+        group.replace_busy_worker(kills=False)
+        time.sleep(2)
+    starts, most = group.ledger.starts(), group.ledger.most_starts_in(60)
+    print(f"{group.name}, burst 30: at most {most} in a window, 30 within {starts[29] - starts[0]:.1f} s, "
+          f"{sum(each < starts[0] + 240 for each in starts)} in four minutes", flush=True)
+    assert most == 30
+
+
 def waiting(stack, node):
     """A request waits for its answer, so each is one read from a socket."""
     def read_count():
@@ -155,7 +168,7 @@ def cluster(stack, node):
 
 
 def main():
-    parts = {each.__name__: each for each in (jobs, faults, rates, waiting, cluster)}
+    parts = {each.__name__: each for each in (jobs, faults, rates, burst, waiting, cluster)}
     with tempfile.TemporaryDirectory() as folder:
         node = Broker(BROKER_SH, os.path.join(folder, "broker"))
         try:

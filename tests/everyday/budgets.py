@@ -22,8 +22,8 @@ worker              | 2           | 4+1j+1q  | 12+1j+4f+2s | 50+1t+10f+2s | 10  
 + --reply           |             |          |             | 10           |      |           |
 + --then            |             |          |             | 15+1t        |      | 2         |
 + --ack-deadline    |             | 1        | 4           | 20           |      |           |
-+ --shared-jobs     | 1           | 2+1j     | 4+2s        | 30+1t+20s    |      |           |
-+ --shared-rate     | 1           | 7        | 10+2s       | 30+3t+20s    |      |           |
++ --shared-jobs     | 1           | 1        | 4           | 30+1t+20s    |      |           |
++ --shared-rate     | 1           | 1        | 4           | 30+3t+20s    |      |           |
 schedule            | 1           | 3        | 6+4s        | 60+25s       |      | 2         | 0
 status              | 2           | 16       | 12          | 20           |      | 8         | 0
 wait                | 2           | 16       | 16          | 60+10s       |      | 60+1s     | 0

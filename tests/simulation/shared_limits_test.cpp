@@ -31,9 +31,11 @@ struct model_worker {
     std::array<subscriptions, 2> held = {}; // of --shared-jobs and --shared-rate
     std::uint64_t epoch = 0;                // of its connection for permits
     time_point cut_off_until = {};
+    time_point loaded_at = {};
     time_point wakes_at = never;
     std::uint64_t running = 0;
     std::uint64_t start_count = 0;
+    bool is_recording = false;
     bool is_dead = false;
 };
 
@@ -41,8 +43,8 @@ struct model_worker {
 class world {
   public:
     world(std::vector<permit_limit> limits, duration run_time, std::uint32_t seed = 1,
-          std::size_t worker_count = 6)
-        : limits_(std::move(limits)), run_time_(run_time), random_(seed) {
+          std::size_t worker_count = 6, duration round_trip = {})
+        : limits_(std::move(limits)), run_time_(run_time), round_trip_(round_trip), random_(seed) {
         while (workers_.size() < worker_count)
             add_worker(limits_);
     }
@@ -60,6 +62,16 @@ class world {
         return starts_.size() - before;
     }
 
+    /// Its handlers have loaded after `load_time`. Tasks of its second queue take no time.
+    void add_worker(scheduler_options options, duration load_time) {
+        options.seed = random_();
+        model_worker& added = workers_.emplace_back(options);
+        added.loaded_at = now_ + load_time;
+        for (std::size_t queue = 0; queue < options.queue_count(); ++queue)
+            added.tasks.open_queue(queue, {}, now_);
+        added.tasks.on_connected(false, now_);
+        drive(added);
+    }
     /// It has only the first of the limits.
     void add_worker_with_one_limit() { add_worker({limits_.front()}); }
     void replace_busy_worker() {
@@ -98,6 +110,7 @@ class world {
     std::uint64_t greatest_overlap() const { return greatest_overlap_; }
     std::uint64_t request_count() const { return request_count_; }
     std::uint64_t handed_back_count() const { return handed_back_count_; }
+    std::size_t second_queue_count() const { return second_queue_count_; }
     bool has_served_all() const {
         return std::ranges::count(workers_, 0U, &model_worker::start_count) == 0;
     }
@@ -110,7 +123,7 @@ class world {
 
   private:
     duration draw(duration most) { return most * static_cast<int>(1 + random_() % 100) / 100; }
-    duration latency() { return draw(2ms); }
+    duration latency() { return round_trip_ / 2 + draw(2ms); }
 
     void after(duration pause, model_worker& of, std::function<void()> event) {
         events_.emplace(now_ + pause, [this, &of, event = std::move(event)] {
@@ -122,11 +135,7 @@ class world {
     }
 
     void add_worker(const std::vector<permit_limit>& limits) {
-        model_worker& added = workers_.emplace_back(scheduler_options{
-            .slot_count = 4, .prefetch = 4, .seed = random_(), .shared_limits = limits});
-        added.tasks.open_queue(0, {}, now_);
-        added.tasks.on_connected(false, now_);
-        drive(added);
+        add_worker({.slot_count = 4, .prefetch = 4, .shared_limits = limits}, {});
     }
 
     void disconnect(model_worker& which, duration time) {
@@ -146,6 +155,7 @@ class world {
             if (const auto request = pool.next_request(now_))
                 send(which, pool, *request);
             due = std::min(due, pool.request_at());
+            record_start(which, pool);
         }
         if (due >= which.wakes_at)
             return;
@@ -158,19 +168,38 @@ class world {
         });
     }
 
+    void record_start(model_worker& by, permit_pool& pool) {
+        const time_point until = pool.unrecorded_until(now_);
+        if (until == never || std::exchange(by.is_recording, true))
+            return;
+        after(latency(), by, [this, &by, &pool, until] {
+            records_.push_back(until);
+            after(latency(), by, [this, &by, &pool, until] {
+                by.is_recording = false;
+                pool.on_recorded(until);
+                by.tasks.on_deadline(now_);
+            });
+        });
+    }
+
     void execute(model_worker& by, const any_action& next) {
-        constexpr std::uint32_t ready = 1'000;
+        constexpr std::uint32_t ready = 100;
         if (std::holds_alternative<action::subscribe>(next))
             FAIL("a consumer would bring tasks without a permit");
-        if (std::holds_alternative<action::poll>(next)) {
+        if (const auto* poll = std::get_if<action::poll>(&next)) {
             ++request_count_;
-            after(latency(), by, [this, &by] { by.tasks.on_polled(0, queue_counts{ready}, now_); });
+            after(latency(), by, [this, &by, queue = poll->queue] {
+                by.tasks.on_polled(queue, queue_counts{ready}, now_);
+            });
         } else if (const auto* fetch = std::get_if<action::fetch>(&next)) {
             for (const permit_pool& each : by.tasks.permit_pools())
-                REQUIRE((has_lost_claims_ || each.room(now_) >= fetch->count));
+                REQUIRE((has_lost_claims_ ||
+                         each.room(now_) * by.tasks.options().batch_size >= fetch->count));
             after(latency(), by, [this, &by, request = *fetch] {
                 for (std::size_t count = 0; count < request.count; ++count)
-                    by.tasks.on_delivery({}, {.identity = {.id = "task"}}, now_);
+                    by.tasks.on_delivery({request.queue},
+                                         {.identity = {.id = "task", .queue = request.queue}},
+                                         now_);
                 by.tasks.on_fetched(request, std::uint32_t{ready}, now_);
             });
         } else if (const auto* copy = std::get_if<action::publish>(&next)) {
@@ -179,11 +208,17 @@ class world {
                 by.tasks.on_published(number, publish_result::confirmed, now_);
             });
         } else if (const auto* run = std::get_if<action::run>(&next)) {
-            starts_.push_back(now_);
+            const duration wait = std::max(by.loaded_at, now_) - now_;
+            const std::size_t queue = by.tasks.held_tasks().at(run->task).queue();
+            second_queue_count_ += queue;
+            after(wait, by, [this, &by, slot = run->slot] {
+                starts_.push_back(now_);
+                by.tasks.on_run_started(slot, now_);
+            });
             ++by.start_count;
             ++by.running;
             greatest_overlap_ = std::max(greatest_overlap_, ++running_);
-            after(run_time_, by, [this, &by, slot = run->slot] {
+            after(wait + (queue == 0 ? run_time_ : 0s), by, [this, &by, slot = run->slot] {
                 --by.running;
                 --running_;
                 by.tasks.on_runs_ended({&slot, 1}, {.status = run_status::done}, now_);
@@ -218,17 +253,21 @@ class world {
         for (const model_worker& each : workers_)
             sum += request.type == count_line ? each.held[limit].places_in_line
                                               : each.held[limit].permits;
-        return sum;
+        std::erase_if(records_, [this](time_point until) { return until <= now_; });
+        return sum + (limit == 1 && request.type != count_line ? records_.size() : 0);
     }
 
     std::vector<permit_limit> limits_;
     duration run_time_;
+    duration round_trip_;
     std::mt19937 random_;
     std::array<std::uint64_t, 2> dead_ = {}; // consumers, by limit
     time_point now_{1h};
     std::multimap<time_point, std::function<void()>> events_;
     std::deque<model_worker> workers_;
     std::vector<time_point> starts_;
+    std::vector<time_point> records_; // when they expire
+    std::size_t second_queue_count_ = 0;
     std::uint64_t running_ = 0;
     std::uint64_t greatest_overlap_ = 0;
     std::uint64_t request_count_ = 0;
@@ -279,6 +318,83 @@ TEST_SUITE("shared limits") {
             all.restart_broker();
             CHECK(all.run_for(14s) > 0);
             CHECK(all.most_starts_in(each.second) <= count);
+        }
+    }
+
+    TEST_CASE("a burst starts at once, and no window has more starts than the rate") {
+        for (const std::uint32_t burst : {2U, 20U, 30U}) {
+            CAPTURE(burst);
+            world all({permits_for_burst(30, 1min, burst)}, 20ms, burst, 2);
+            CHECK(all.run_for(2s) == burst);
+            all.replace_busy_worker();
+            CHECK(all.run_for(117s) + burst >= 2 * (30 - 30 % burst) - 2);
+            all.restart_broker();
+            CHECK(all.run_for(20s) > 0);
+            CHECK(all.most_starts_in(1min) <= 30);
+            CHECK(all.most_starts_in(4s) == burst);
+        }
+    }
+
+    TEST_CASE("workers far from the broker do not keep each other from starting") {
+        for (const duration round_trip : {60ms, 150ms, 300ms, 600ms}) {
+            for (const permit_limit& limit :
+                 {permits_for_rate(5, 1s), permits_for_burst(60, 1min, 4), permit_limit{1}}) {
+                CAPTURE(round_trip.count());
+                CAPTURE(limit.count);
+                world all({limit}, 20ms, 1, 2, round_trip);
+                CHECK(all.run_for(30 * round_trip) > 0);
+                CHECK(all.run_for(30s) >= 10);
+            }
+        }
+    }
+
+    TEST_CASE("a start counts when the handler has loaded") {
+        for (scheduler_options options :
+             {scheduler_options{.rate = {500ms}},
+              scheduler_options{.shared_limits = {permits_for_rate(2, 1s)}}}) {
+            options.slot_count = options.prefetch = 8;
+            options.weights = {1, 1};
+            options.awaits_run_starts = true;
+            world all({}, 20ms, 1, 0);
+            all.add_worker(options, 5s);
+            CHECK(all.run_for(15s) >= 19);
+            CHECK(all.most_starts_in(1s) == 2);
+        }
+    }
+
+    TEST_CASE("weights divide the starts while a rate leaves slots idle") {
+        for (scheduler_options options :
+             {scheduler_options{.rate = {600ms}},
+              scheduler_options{.shared_limits = {permits_for_rate(100, 1min)}},
+              scheduler_options{.shared_limits = {permits_for_rate(3, 1s)}},
+              scheduler_options{.shared_limits = {permits_for_burst(100, 1min, 10)}}}) {
+            options.slot_count = options.prefetch = 16;
+            options.weights = {3, 1};
+            world all({}, 4s, 1, 0);
+            all.add_worker(options, {});
+            const std::size_t count = all.run_for(1min);
+            CHECK(all.second_queue_count() >= count / 5);
+            CHECK(all.second_queue_count() <= count / 3);
+        }
+    }
+
+    TEST_CASE("a batch that is still filling holds no permit") {
+        world all({{1}}, 500ms, 1, 1);
+        all.add_worker(
+            {.batch_size = 200, .prefetch = 200, .batch_wait = 30s, .shared_limits = {{1}}}, {});
+        CHECK(all.run_for(29s) >= 56);
+        all.run_for(10s);
+        CHECK(all.has_served_all());
+    }
+
+    TEST_CASE("a worker that needs no permit renews the limit's queues every hour") {
+        permit_pool pool({1}, 1);
+        for (int hour = 0; hour < 3; ++hour) {
+            const time_point now{1h * hour};
+            REQUIRE(pool.request_at() == now);
+            CHECK(pool.next_request(now).value_or(permit_request{}).type ==
+                  (hour == 0 ? permit_request::kind::restore : permit_request::kind::renew));
+            pool.on_answer(0, now);
         }
     }
 

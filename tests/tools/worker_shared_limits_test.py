@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""--shared-jobs, --shared-rate and --shared-limit. ../chaos/shared_limits.py adds broker faults.
+"""--shared-jobs, --shared-rate, --shared-burst and --shared-limit. ../chaos/shared_limits.py adds broker faults.
 
 Usage: worker_shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -136,6 +136,61 @@ class SharedLimits(AdminCase):
                 self.work("--shared-rate", f"1/{seconds}s", "--once", self.queue, *self.ledger.command())
             self.assertGreater(self.ledger.starts()[-1] - begin, seconds)
 
+    def test_a_burst_outlasts_its_workers(self):
+        quota = ("-j", "4", "--shared-rate", "60/d", "--shared-burst", "30", self.queue, *self.ledger.command())
+        self.tasks(40)
+        for _ in range(23):  # each requeues the oldest record, which RabbitMQ 4.0 allows only 20 times
+            self.work("--once", *quota)
+        workers = [self.start(*quota) for _ in range(3)]
+        self.until_count(30, self.queue + ".shared-rate.starts")
+        for each in workers:
+            self.hear(each, "--shared-rate 60/d of")
+            each.terminate()
+            self.finish(each, expect=0)
+        self.assertEqual((len(self.ledger.starts()), self.count()), (30, 10))
+
+    def test_a_burst_is_available_again_after_its_period(self):
+        self.tasks(6)
+        begin = time.time()
+        _, err = self.work("--shared-rate", "7/3s", "--shared-burst", "3", "--max-tasks", "6", self.queue,
+                           *self.ledger.command())
+        self.assertGreater(self.ledger.starts()[3] - begin, 1.5)
+        self.assertIn("uses only 6 of the 7 starts", err)
+
+    def test_a_start_counts_when_the_handler_has_loaded(self):
+        handler = 'sleep 2; date +%s.%N; while read -r ticket _; do date +%s.%N; echo "task-done $ticket 0"; done'
+        for option in ("--rate", "--shared-rate"):
+            self.tasks(3)
+            out, _ = self.work("--stay-open", "-j", "3", option, "2/s", "--max-tasks", "3", self.queue,
+                               "--shell", handler)
+            times = sorted(map(float, out.split()))
+            self.assertGreaterEqual(times[-1] - times[0], 1, option)
+
+    def test_four_channels_serve_both_limits(self):
+        self.tasks(30)
+        url = self.add_user('<<"max-channels">> => 4', ".*")
+        _, err = self.work("-j", "8", "--shared-jobs", "8", "--shared-rate", "25/s", "--retry", "100ms", "--max-tasks",
+                           "31", self.queue, *self.ledger.command('[ "$(cat) $TASK_ATTEMPT" != "5 1" ]'), url=url)
+        self.assertIn("30 ok", err)
+        self.assertEqual((len(self.ledger.starts()), self.count()), (31, 0))
+
+    def test_too_few_channels_end_the_worker(self):
+        self.tasks(1)
+        url = self.add_user('<<"max-channels">> => 2', ".*")
+        _, err = self.work("--shared-jobs", "1", "--shared-rate", "5/s", self.queue, "true", url=url, expect=78)
+        self.assertIn("no more than 2 channels", err)
+        self.assertEqual(self.count(), 1)
+
+    def test_the_probe_for_dead_permits_needs_no_timestamp(self):
+        probes = []
+        self.tasks(2)
+        self.work("--shared-jobs", "1", "--once", self.queue, "true")
+        self.channel.basic_consume(self.permits, lambda _, __, got, ___: probes.append(got), auto_ack=True)
+        self.start("--shared-jobs", "1", self.queue, "true")
+        until(lambda: self.channel.connection.process_data_events() or len(probes) >= 4, "the probes")
+        self.assertIn([each.message_id for each in probes[:4]], (list("0246"), list("1357")))
+        self.assertEqual({each.timestamp for each in probes}, {None})
+
     def test_a_redelivery_needs_no_permit(self):
         gate, proxy = self.gate(), self.use_proxy()
         self.tasks(1)
@@ -231,6 +286,10 @@ class SharedLimits(AdminCase):
                              "--shared-jobs 1 q": "needs a COMMAND",
                              "--shared-rate 1001/s q": "a --rate instead",
                              "--shared-rate 5 --burst 2 q": "not to --shared-rate",
+                             "--shared-burst 2 q": "needs a --shared-rate",
+                             "--shared-rate 5/m --shared-burst 6 q": "would exceed the rate",
+                             "--shared-rate 5/s --shared-burst 5 q": "remove --shared-burst",
+                             "--shared-rate 70/7d --shared-burst 35 q": "more than two days",
                              "--shared-rate 1/2d q": "less than 1/d",
                              "--shared-rate 5 --batch 2 q true": "use --shared-jobs or --rate",
                              "--shared-jobs 1 --stay-open --prefetch 9 q true": "remove --prefetch",

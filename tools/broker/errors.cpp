@@ -40,6 +40,7 @@ constexpr auto known_texts = std::to_array<known_text>({
     {reply_code::access_refused, "", "reserved prefix", refusal_kind::reserved_name},
     {reply_code::access_refused, "", "internal exchange", refusal_kind::internal_exchange},
     {reply_code::not_allowed, "", "number of channels opened", refusal_kind::channel_limit},
+    {reply_code::not_allowed, "", "consumers per channel", refusal_kind::consumer_limit},
     {reply_code::not_allowed, "", "connection limit", refusal_kind::connection_limit},
     {reply_code::not_allowed, "", "access to vhost", refusal_kind::no_vhost_permission},
     {reply_code::not_allowed, "", "not found", refusal_kind::no_vhost},

@@ -27,6 +27,7 @@ enum class refusal_kind {
     no_vhost_permission,
     queue_limit,
     channel_limit,
+    consumer_limit, // of a channel
     connection_limit,
     ack_timeout,
     size_limit,

@@ -36,6 +36,7 @@ struct capacity {
     bool is_draining = false;
     /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
     bool awaits_backlog = false;
+    bool is_rate_bound = false; // a rate leaves several slots idle
     bool has_lease = false;
     std::vector<queue_capacity> queues = {};
 };

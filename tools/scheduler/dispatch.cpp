@@ -78,10 +78,14 @@ void scheduler::start(task& first) {
     const std::size_t slot = slots_.take(queue, size);
     started_count_ += first.is_counted ? 0 : size;
     expects_suspects_ = suspects_.contains(first.number);
-    rate_.on_start(size, now_);
-    shared_.on_start(now_);
-    poller_.on_start(queue, options_.rate.interval * size);
-    if (options_.retries.is_worn_out(first.crashes.count)) {
+    rate_.reserve(size);
+    shared_.reserve(now_);
+    slots_[slot].is_starting = true;
+    poller_.on_start(queue, options_.start_interval() * size);
+    const bool is_worn_out = options_.retries.is_worn_out(first.crashes.count);
+    if (!options_.awaits_run_starts || is_worn_out)
+        count_start(slot);
+    if (is_worn_out) {
         first.is_counted = true;
         enter(first, state::running{slot});
         fail(first, {.status = run_status::failed,
@@ -92,6 +96,19 @@ void scheduler::start(task& first) {
     }
     if (is_count_reached())
         begin_drain(false);
+}
+
+void scheduler::on_run_started(std::size_t slot, time_point now) {
+    now_ = now;
+    count_start(slot);
+    update();
+}
+
+void scheduler::count_start(std::size_t slot) {
+    if (!std::exchange(slots_[slot].is_starting, false))
+        return;
+    rate_.on_start(slots_[slot].task_count, now_);
+    shared_.on_start(now_);
 }
 
 void scheduler::run(std::size_t slot, task& first, std::vector<delivery_number> batch) {

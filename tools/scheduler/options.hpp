@@ -4,6 +4,7 @@
 #include <scheduler/rate_limiter.hpp>
 #include <scheduler/retry_policy.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -46,6 +47,8 @@ struct scheduler_options {
     poll_intervals polling = {};
     rate_limit rate = {};
     std::vector<permit_limit> shared_limits = {};
+    /// A run counts against the rates only from scheduler::on_run_started().
+    bool awaits_run_starts = false;
     std::optional<std::uint64_t> task_count_max = {};
 
     retry_policy retries = {};
@@ -69,6 +72,13 @@ struct scheduler_options {
     }
     /// True if it takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
+    /// The mean time between starts under the slowest rate; zero without a rate.
+    std::chrono::nanoseconds start_interval() const {
+        std::chrono::nanoseconds result = rate.interval;
+        for (const permit_limit& each : shared_limits)
+            result = std::max(result, each.interval());
+        return result;
+    }
     /// True if more than a free slot is needed to start a task.
     bool limits_starts() const {
         return rate.interval.count() > 0 || task_count_max || !shared_limits.empty();

@@ -3,24 +3,28 @@
 #include <scheduler/rate_limiter.hpp>
 
 #include <algorithm>
+#include <cassert>
 #include <utility>
 
 namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// Each permit costs a channel.
+/// All workers of a limit, of whatever release, must agree on this.
 constexpr std::uint64_t rate_permits_max = 32;
+/// The permits of a burst pile up while the broker takes no records.
+constexpr std::uint64_t held_permits_max = 1'000;
 constexpr std::uint64_t candidates_max = 8;
 /// An unused permit is kept this long for the next task.
 constexpr std::chrono::milliseconds permit_idle_max{100};
-/// Acquiring a permit again keeps the limit's queues from expiring.
-constexpr std::chrono::hours permit_age_max{1};
+constexpr std::chrono::hours renewal_interval{1};
 constexpr std::chrono::seconds line_interval{1};
 /// Between the attempts of all waiting workers together, and between those of one.
 constexpr std::chrono::milliseconds attempt_gap{60};
 constexpr std::chrono::milliseconds attempt_pause_min{100};
 constexpr std::chrono::seconds attempt_pause_max{10};
+/// A slower answer is a stall, and says nothing about the next one.
+constexpr std::chrono::seconds round_trip_max{1};
 /// Acquiring a permit takes too long for workers to keep their starts less far apart.
 constexpr std::chrono::milliseconds spacing_min{40};
 /// Both are well within reclaim_time.
@@ -45,18 +49,28 @@ permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanosecond
     return {count, period + margin};
 }
 
+/// Commands that start together differ more in how long they take for that.
+permit_limit permits_for_burst(std::uint64_t start_count, std::chrono::nanoseconds window,
+                               std::uint64_t burst) {
+    const auto period = window / static_cast<std::int64_t>(start_count / burst);
+    const auto margin = std::min<std::chrono::nanoseconds>(period / 100, std::chrono::seconds{1});
+    return {burst, period + margin};
+}
+
 permit_pool::permit_pool(const permit_limit& limit, std::uint64_t seed)
     : limit_(limit), random_(static_cast<std::uint32_t>(seed)) {}
 
 // --- using permits
 
 void permit_pool::update(const permit_demand& demand, time_point now) {
-    end_runs(demand.running, now);
+    if (!limit_.is_rate())
+        end_runs(demand.running, now);
     retire(demand, now);
     std::erase_if(permits_,
                   [now](const permit& each) { return each.is_retiring && each.free_at <= now; });
     const std::uint64_t lacking = saturating_sub(demand.taken + demand.wanted, count_free(now));
-    const std::uint64_t missing = std::min(lacking, saturating_sub(limit_.count, permits_.size()));
+    const std::uint64_t missing = std::min(
+        lacking, saturating_sub(std::min(limit_.count, held_permits_max), permits_.size()));
     if (std::exchange(missing_count_, missing) > 0 || missing > 0)
         missed_at_ = now;
     if (now >= missed_at_ + permit_idle_max)
@@ -87,7 +101,7 @@ void permit_pool::retire(const permit_demand& demand, time_point now) {
                 std::max<std::chrono::nanoseconds>(draw_pause(now), 2 * attempt_pause_min);
             attempt_at_ = std::max(attempt_at_, std::max(now, each.free_at) + pause);
         }
-        each.is_retiring = is_unused || is_owed || each.acquired_at + permit_age_max <= now;
+        each.is_retiring = is_unused || is_owed;
         spare -= each.is_retiring ? 1 : 0;
     }
 }
@@ -102,12 +116,38 @@ std::uint64_t permit_pool::room(time_point now) const {
 }
 
 /// It takes the permit that was used last, so that those which are not needed become idle.
-void permit_pool::on_start(time_point now) {
+void permit_pool::reserve(time_point now) {
     const auto chosen = std::ranges::max_element(permits_, {}, [now](const permit& each) {
         return each.is_free(now) ? each.free_at : time_point::min();
     });
-    occupied_until_ = now + limit_.period;
-    chosen->free_at = limit_.is_rate() ? occupied_until_ : never;
+    chosen->free_at = never;
+}
+
+void permit_pool::on_start(time_point now) {
+    if (!limit_.is_rate())
+        return;
+    const auto reserved = std::ranges::find(permits_, never, &permit::free_at);
+    assert(reserved != permits_.end());
+    reserved->free_at = occupied_until_ = now + limit_.period;
+    reserved->needs_record = limit_.records_starts();
+}
+
+time_point permit_pool::unrecorded_until(time_point now) const {
+    time_point result = never;
+    for (const permit& each : permits_)
+        if (each.needs_record && each.free_at > now)
+            result = std::min(result, each.free_at);
+    return result;
+}
+
+/// The only permit of a rate stays, so that the next start need not wait for the broker.
+void permit_pool::on_recorded(time_point until) {
+    const auto recorded = std::ranges::find(permits_, until, &permit::free_at);
+    if (recorded == permits_.end())
+        return;
+    recorded->needs_record = false;
+    if (limit_.has_burst())
+        permits_.erase(recorded);
 }
 
 time_point permit_pool::changes_at(time_point now) const {
@@ -132,7 +172,7 @@ time_point permit_pool::request_at() const {
         return attempt_at_;
     if (phase_ != phase::idle || consumer_count_ != permits_.size())
         return {};
-    return std::min(line_due_at(), missing_count_ > 0 ? attempt_at_ : never);
+    return std::min({line_due_at(), missing_count_ > 0 ? attempt_at_ : never, renew_at_});
 }
 
 /// A holder watches the line. A worker that only waits counts it no more often than it tries.
@@ -158,6 +198,8 @@ permit_request permit_pool::choose_request(time_point now) const {
         return {hold, permits_.size() + candidate_count_};
     if (phase_ == phase::calling_roll)
         return {roll_call, counted_};
+    if (phase_ == phase::idle && now >= renew_at_)
+        return {renew};
     if (phase_ == phase::idle && now >= line_due_at())
         return {count_line, is_waiting() ? 1U : 0U};
     return {count};
@@ -175,9 +217,13 @@ void permit_pool::on_answer(std::uint64_t number, time_point now) {
         attempt_at_ = has_failed_ ? now + reclaim_time + draw_pause(now) : now;
         roll_call_pause_.reset();
         roll_call_at_ = now + roll_call_pause_.next();
+        renew_at_ = now + renewal_interval;
         [[fallthrough]];
     case hold:
         consumer_count_ = request->count;
+        return;
+    case renew:
+        renew_at_ = now + renewal_interval;
         return;
     case count_line:
         is_in_line_ = request->count > 0;
@@ -187,6 +233,7 @@ void permit_pool::on_answer(std::uint64_t number, time_point now) {
     case roll_call:
         return on_roll_call(number, now);
     case count:
+        round_trip_ = std::min<std::chrono::nanoseconds>(now - asked_at_, round_trip_max);
         if (gives_way(number, now))
             return;
         if (phase_ == phase::idle)
@@ -213,11 +260,13 @@ void permit_pool::on_failure(time_point now) {
 
 // --- acquiring permits
 
-/// Counting is cheaper than subscribing, and does not get in the way of other workers.
+/// Counting is cheaper than subscribing, and does not get in the way of other workers. Waiting
+/// workers try for one permit each, so that they can all succeed.
 void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
     const std::uint64_t available = std::max<std::uint64_t>(
         saturating_sub(limit_.count + dead_count_, taken), now >= roll_call_at_ ? 1 : 0);
-    candidate_count_ = std::min({available, missing_count_, limit_.is_rate() ? 1 : candidates_max});
+    candidate_count_ = std::min(
+        {available, missing_count_, limit_.spreads_starts() || is_waiting() ? 1 : candidates_max});
     if (candidate_count_ > 0)
         phase_ = phase::verifying;
     else if (available == 0)
@@ -229,12 +278,17 @@ void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
 bool permit_pool::gives_way(std::uint64_t taken, time_point now) {
     const std::uint64_t others = saturating_sub(taken, candidate_count_);
     const bool has_grown = others > std::exchange(last_count_, taken);
-    if (!has_grown || others >= limit_.count || limit_.spacing() < spacing_min)
+    const auto gap_min = std::max<std::chrono::nanoseconds>(spacing_min, 3 * round_trip_);
+    if (!has_grown || others >= limit_.count || !limit_.spreads_starts() ||
+        limit_.interval() < gap_min)
         return false;
     last_count_ = others;
     candidate_count_ = 0;
     phase_ = phase::idle;
-    attempt_at_ = now + limit_.spacing() * static_cast<std::int64_t>(75 + random_() % 51) / 100;
+    // The pauses of two workers must differ by a round trip, or they meet again.
+    const auto jitter = std::max(limit_.interval() / 2, 6 * round_trip_);
+    attempt_at_ =
+        now + limit_.interval() * 3 / 4 + jitter * static_cast<std::int64_t>(random_() % 51) / 50;
     return true;
 }
 
@@ -256,19 +310,23 @@ void permit_pool::end_attempt(std::uint64_t taken, time_point now) {
     missing_count_ = saturating_sub(missing_count_, granted);
     phase_ = phase::idle;
     waiting_since_ = granted > 0 ? never : std::min(waiting_since_, now);
-    attempt_at_ = std::max(attempt_at_, now + (granted > 0 ? limit_.spacing() : draw_pause(now)));
+    if (granted == 0)
+        attempt_at_ = std::max(attempt_at_, now + draw_pause(now));
+    else if (limit_.spreads_starts())
+        attempt_at_ = std::max(attempt_at_, now + limit_.interval());
 }
 
 /// The pause grows with the line, so the broker's load does not. It shrinks with the number of
-/// permits that can change hands, and for a worker whose turn is overdue.
+/// permits that can change hands, and for a worker whose turn is overdue. It lasts several
+/// round trips, or workers that have raced for a permit would meet again at every attempt.
 std::chrono::nanoseconds permit_pool::draw_pause(time_point now) {
     const auto waiting = static_cast<std::int64_t>(rival_count_ + 1);
-    const auto count = static_cast<std::int64_t>(limit_.count);
+    const auto count = static_cast<std::int64_t>(limit_.has_burst() ? 1 : limit_.count);
     const bool is_overdue = is_waiting() && (now - waiting_since_) * count > turn * waiting;
     const auto mean = std::clamp<std::chrono::nanoseconds>(attempt_gap * waiting / (1 + count / 4) /
                                                                (is_overdue ? 3 : 1),
                                                            attempt_pause_min, attempt_pause_max);
-    return mean * static_cast<std::int64_t>(50 + random_() % 101) / 100;
+    return std::max(mean, 3 * round_trip_) * static_cast<std::int64_t>(50 + random_() % 101) / 100;
 }
 
 } // namespace taskwire::tools::scheduling

@@ -17,17 +17,22 @@ struct permit_limit {
     std::chrono::nanoseconds period{0};
 
     bool is_rate() const { return period.count() > 0; }
-    /// The time between evenly spread starts; zero if a single permit spreads them already.
-    std::chrono::nanoseconds spacing() const {
-        return count > 1 ? period / static_cast<std::int64_t>(count) : std::chrono::nanoseconds{0};
-    }
+    /// The mean time between starts.
+    std::chrono::nanoseconds interval() const { return period / static_cast<std::int64_t>(count); }
     /// True if the period is too long for an exiting worker to wait for its end. The broker then
     /// keeps a record of each start, which counts as a taken permit until it expires.
-    bool records_starts() const { return count == 1 && period > std::chrono::milliseconds{1'100}; }
+    bool records_starts() const { return period > std::chrono::milliseconds{1'100}; }
+    /// True if a permit serves one start, and is replaced by the record of that.
+    bool has_burst() const { return count > 1 && records_starts(); }
+    /// True if the workers try to keep their starts an interval() apart.
+    bool spreads_starts() const { return count > 1 && is_rate() && !has_burst(); }
 };
 
-/// Permits that allow at most `start_count` starts in any `window`.
+/// Permits that allow at most `start_count` starts in any `window`, evenly spread.
 permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanoseconds window);
+/// The same, but `burst` of them at once. That is at most `start_count`.
+permit_limit permits_for_burst(std::uint64_t start_count, std::chrono::nanoseconds window,
+                               std::uint64_t burst);
 
 /// What a worker needs permits for, in runs.
 struct permit_demand {
@@ -45,6 +50,7 @@ struct permit_request {
         count,      // how many permits are taken?
         roll_call,  // how many of them belong to live cluster nodes? 0 if that is unknown
         count_line, // have `count` (0 or 1) places in the waiting line; how many wait there?
+        renew,      // keep the limit's queues from expiring; no answer
     };
     kind type = kind::count;
     std::uint64_t count = 0;
@@ -73,6 +79,8 @@ class permit_pool {
     /// For how many runs the worker may hold tasks.
     std::uint64_t room(time_point now) const;
     bool may_start(time_point now) const { return now < trusted_until_ && count_free(now) > 0; }
+    /// Occupies a permit for a run. The period of a rate begins only with on_start().
+    void reserve(time_point now);
     void on_start(time_point now);
     time_point changes_at(time_point now) const;
 
@@ -83,6 +91,9 @@ class permit_pool {
     void on_answer(std::uint64_t number, time_point now);
     /// A request has failed, or the broker has dropped a consumer or the connection.
     void on_failure(time_point now);
+    /// When the period of the oldest start that needs a record ends; `never` if none needs one.
+    time_point unrecorded_until(time_point now) const;
+    void on_recorded(time_point until);
 
     const permit_limit& limit() const { return limit_; }
     /// True if the worker has a task and a slot for it, but all permits are taken.
@@ -93,8 +104,9 @@ class permit_pool {
   private:
     struct permit {
         time_point acquired_at;
-        time_point free_at;       // `never` during a run that occupies it
+        time_point free_at;       // `never` while it is reserved
         bool is_retiring = false; // it starts nothing more, and goes when it is free
+        bool needs_record = false;
 
         bool is_free(time_point at) const { return !is_retiring && free_at <= at; }
     };
@@ -119,7 +131,9 @@ class permit_pool {
     phase phase_ = phase::lost;
     std::optional<permit_request> unanswered_;
     time_point asked_at_ = {};
+    std::chrono::nanoseconds round_trip_{0}; // of the last count
     time_point trusted_until_ = {};
+    time_point renew_at_ = never;
     time_point occupied_until_ = {};
     bool has_failed_ = false;
     bool is_reached_ = false;

@@ -65,7 +65,7 @@ void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_p
     // The slot must not pass over a newer task.
     if (options_.is_strict && sources_.front().ready == 0U)
         counts_expire_at_ = now;
-    if (run_time < queue_selector::run_time_min)
+    if (run_time < queue_selector::run_time_min && !is_rate_bound_)
         selector_.charge(queue, queue_selector::run_time_min - run_time);
 }
 
@@ -168,7 +168,8 @@ void poller::plan(const capacity& room, time_point now) {
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
         const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
         const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
-        slots_[queue] = {.occupied = own.running + runs};
+        slots_[queue] = {.occupied = running_[queue] + runs};
+        of.reserved = runs;
         of.gap = saturating_sub(runs * own.batch_size, taken);
         reserved += runs;
         task_limit = saturating_sub(task_limit, std::min(taken, runs * own.batch_size));
@@ -215,11 +216,13 @@ bool poller::fetch_without_room(std::size_t queue, time_point now) {
     return true;
 }
 
+/// Weights divide what is scarce. So while a rate leaves slots idle, slot time is free.
 void poller::account(const capacity& room, time_point now) {
+    is_rate_bound_ = room.is_rate_bound;
     const std::chrono::duration<double> passed = now - std::exchange(planned_at_, now);
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        const std::uint64_t running = std::exchange(running_[queue], room.queues[queue].running);
-        selector_.charge(queue, passed * static_cast<double>(running));
+        selector_.charge(queue, passed * static_cast<double>(running_[queue]));
+        running_[queue] = is_rate_bound_ ? 0 : room.queues[queue].running;
     }
 }
 
@@ -233,17 +236,13 @@ bool poller::measure_demand(const capacity& room, std::uint64_t task_limit, time
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
         const queue_capacity& own = room.queues[queue];
         source& of = sources_[queue];
-        const std::uint64_t run_limit = own.run_limit - (slots_[queue].occupied - own.running);
-        const bool may_fetch =
-            may_poll(queue) && !of.fetch.is_overdue(now) && !of.poll.is_overdue(now);
-        const std::uint64_t ready =
-            may_fetch ? saturating_sub(of.ready.value_or(0), of.fetch.tasks_left) : 0;
+        const std::uint64_t run_limit = own.run_limit - of.reserved;
+        const std::uint64_t ready = fetchable(queue, now);
         const std::uint64_t offered = own.needs_turn ? own.held : 0;
         const std::uint64_t first_batch = of.gap > 0 ? of.gap : own.batch_size;
 
         // Only full batches count until the oldest task has waited long enough.
-        const time_point ready_due_at = ready > 0 ? of.ready_since + room.batch_wait : never;
-        const bool is_due = actions_.is_due(std::min(own.batch_due_at, ready_due_at), now);
+        const bool is_due = is_batch_due(room, queue, now);
         std::uint64_t usable = std::min(ready + offered, task_limit);
         if (!is_due && usable < task_limit)
             usable = usable < first_batch ? 0 : usable - (usable - first_batch) % own.batch_size;
@@ -298,8 +297,8 @@ bool poller::awaits_poll(time_point now) const {
 bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
     const source& of = sources_[queue];
     const queue_capacity& own = room.queues[queue];
-    return own.run_limit > slots_[queue].occupied - own.running && may_poll(queue) &&
-           of.ready == 0U && !of.probe.is_in_flight() && !of.fetch.is_in_flight();
+    return own.run_limit > of.reserved && may_poll(queue) && of.ready == 0U &&
+           !of.probe.is_in_flight() && !of.fetch.is_in_flight();
 }
 
 /// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
@@ -389,12 +388,23 @@ std::uint64_t poller::incoming(std::size_t queue, time_point now) const {
            (of.probe.is_awaited(now) ? of.probe.tasks_left : 0);
 }
 
+std::uint64_t poller::fetchable(std::size_t queue, time_point now) const {
+    const source& of = sources_[queue];
+    return may_poll(queue) && !of.is_overdue(now)
+               ? saturating_sub(of.ready.value_or(0), of.fetch.tasks_left)
+               : 0;
+}
+
 std::uint64_t poller::backlog(std::size_t queue, time_point now) const {
     const source& of = sources_[queue];
-    if (!may_poll(queue) || of.fetch.is_overdue(now) || of.poll.is_overdue(now))
-        return 0;
     const bool probes = of.ready == 0U && !of.probe.is_in_flight() && now >= of.probe_at;
-    return probes ? 1 : saturating_sub(of.ready.value_or(0), of.fetch.tasks_left);
+    return probes && may_poll(queue) && !of.is_overdue(now) ? 1 : fetchable(queue, now);
+}
+
+bool poller::is_batch_due(const capacity& room, std::size_t queue, time_point now) const {
+    const time_point ready_due_at =
+        fetchable(queue, now) > 0 ? sources_[queue].ready_since + room.batch_wait : never;
+    return actions_.is_due(std::min(room.queues[queue].batch_due_at, ready_due_at), now);
 }
 
 bool poller::is_filling(std::size_t queue, time_point now) const {

@@ -67,6 +67,8 @@ class poller {
     std::uint64_t incoming(std::size_t queue, time_point now) const;
     /// Tasks that it would fetch if it had room. A probe that is due counts as one.
     std::uint64_t backlog(std::size_t queue, time_point now) const;
+    /// True if a task has waited long enough for its batch. If not, the scheduler is woken then.
+    bool is_batch_due(const capacity& room, std::size_t queue, time_point now) const;
     /// True while an answer may add to the queue's batch.
     bool is_filling(std::size_t queue, time_point now) const;
     bool is_fetching(time_point now) const;
@@ -104,15 +106,20 @@ class poller {
         time_point bulk_allowed_at = {};
         time_point delivery_due_at = {}; // see delivery_wait
         std::uint64_t takeable = 0;      // ready tasks that are worth fetching now
+        std::uint64_t reserved = 0;      // slots for its tasks that are here or on their way
         std::uint64_t gap = 0;           // in the batch that the worker already holds
 
         bool is_polled() const { return std::holds_alternative<fetching>(access); }
+        bool is_overdue(time_point now) const {
+            return fetch.is_overdue(now) || poll.is_overdue(now);
+        }
     };
 
     void set_ready(source& of, std::uint64_t ready, time_point now) const;
     void on_task_seen(source& of, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
+    std::uint64_t fetchable(std::size_t queue, time_point now) const;
     bool measure_demand(const capacity& room, std::uint64_t task_limit, time_point now);
     void refresh_counts(bool has_demand, time_point now);
     void poll_all(time_point now);
@@ -132,7 +139,8 @@ class poller {
     queue_selector selector_;
     std::vector<source> sources_;
     std::vector<slot_request> slots_;    // by queue
-    std::vector<std::uint64_t> running_; // by queue, at the last plan
+    std::vector<std::uint64_t> running_; // by queue, the slots that are being charged
+    bool is_rate_bound_ = false;         // at the last plan
     time_point planned_at_ = {};
     time_point polled_at_ = {};
     time_point counts_expire_at_ = {};

@@ -25,8 +25,10 @@ void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
 void scheduler::on_runs_ended(std::span<const std::size_t> slots, const run_result& result,
                               time_point now) {
     now_ = now;
-    for (const std::size_t each : slots)
+    for (const std::size_t each : slots) {
+        count_start(each);
         slots_[each].run.size() > 1 ? on_batch_ended(each, result) : on_run_ended(each, result);
+    }
     update();
 }
 

@@ -15,7 +15,7 @@ constexpr std::chrono::seconds quiet_time_max{2};
 
 scheduler::scheduler(const scheduler_options& options)
     : options_(options),
-      slots_(options.slot_count, options.queue_count()),
+      slots_(options.slot_count, options.queue_count(), options.awaits_run_starts),
       rate_(options.rate),
       shared_(options, actions_),
       consumers_(options_, actions_),
@@ -105,6 +105,8 @@ void scheduler::measure_room() {
             actions_.wake_at(of.failures.next_at());
     }
     shared_.limit_room(room_, poller_, is_connected_, now_);
+    room_.is_rate_bound = options_.start_interval().count() > 0 &&
+                          slots_.free_count() > std::max<std::uint64_t>(room_.run_limit, 1);
 }
 
 std::uint64_t scheduler::run_limit(std::size_t queue) const {

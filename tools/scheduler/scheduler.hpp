@@ -86,6 +86,8 @@ class scheduler {
     /// `ready`: the tasks left in the queue, if the broker has said so.
     void on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                     time_point now);
+    /// The slot's handler has taken its task; see scheduler_options::awaits_run_starts.
+    void on_run_started(std::size_t slot, time_point now);
     void on_runs_ended(std::span<const std::size_t> slots, const run_result& result,
                        time_point now);
     void on_published(std::uint64_t number, publish_result result, time_point now);
@@ -207,6 +209,7 @@ class scheduler {
     task* next_to_start(bool has_planned);
     bool may_start(const task& first, bool has_planned);
     void start(task& first);
+    void count_start(std::size_t slot);
     void run(std::size_t slot, task& first, std::vector<delivery_number> batch = {});
     std::vector<delivery_number> batch_behind(const task& first) const;
     bool may_share_run(const task& which) const;

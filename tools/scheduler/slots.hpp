@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <queue>
+#include <utility>
 #include <vector>
 
 namespace taskwire::tools::scheduling {
@@ -17,21 +18,25 @@ struct slot {
     std::size_t task_count = 0;            // that have not left it yet
     std::vector<delivery_number> run = {}; // the tasks that the runner has now
     bool is_terminated = false;            // that run
+    bool is_starting = false;              // the rates have not counted that run yet
     backoff restart_pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
 };
 
 /// *Thread safety*: none.
 class slots {
   public:
-    slots(std::size_t count, std::size_t queue_count) : all_(count), by_queue_(queue_count) {
+    /// take() returns the lowest free slot. If it `rotates`, it returns the one that has been free
+    /// for longest, whose handler is least likely to be loading.
+    slots(std::size_t count, std::size_t queue_count, bool rotates)
+        : all_(count), by_queue_(queue_count), rotates_(rotates) {
         for (std::size_t number = 0; number < count; ++number)
-            free_.push(number);
+            free_.emplace(0, number);
     }
 
-    /// Returns the lowest free slot; there must be one.
+    /// There must be a free slot.
     std::size_t take(std::size_t queue, std::size_t task_count) {
         assert(!free_.empty() && task_count > 0);
-        const std::size_t number = free_.top();
+        const std::size_t number = free_.top().second;
         free_.pop();
         all_[number].queue = queue;
         all_[number].task_count = task_count;
@@ -45,7 +50,7 @@ class slots {
         if (--all_[number].task_count > 0)
             return false;
         --by_queue_[all_[number].queue];
-        free_.push(number);
+        free_.emplace(rotates_ ? ++last_rank_ : 0, number);
         return true;
     }
 
@@ -55,9 +60,13 @@ class slots {
     std::size_t busy_count(std::size_t queue) const { return by_queue_[queue]; }
 
   private:
+    using ranked_slot = std::pair<std::uint64_t, std::size_t>;
+
     std::vector<slot> all_;
     std::vector<std::size_t> by_queue_;
-    std::priority_queue<std::size_t, std::vector<std::size_t>, std::greater<>> free_;
+    std::priority_queue<ranked_slot, std::vector<ranked_slot>, std::greater<>> free_;
+    std::uint64_t last_rank_ = 0;
+    bool rotates_;
 };
 
 } // namespace taskwire::tools::scheduling

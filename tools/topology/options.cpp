@@ -3,6 +3,7 @@
 #include <cli/takes.hpp>
 #include <management/api_url.hpp>
 #include <task_format/format.hpp>
+#include <task_format/limit_queues.hpp>
 #include <topology/help_text.hpp>
 #include <units/duration.hpp>
 
@@ -37,6 +38,8 @@ option_group queue_options(topology_options& out, std::string& failed_queue) {
               "Include the queues of this shared limit"},
              {"--shared-rate", takes::parsed("N/TIME", out.shared_rate, read_rate),
               "Include the queues of this shared limit"},
+             {"--shared-burst", takes::number(out.shared_burst, {1, shared_burst_max}),
+              "Accepted as in the worker; it needs no further queue"},
              {"--shared-limit", takes::text("NAME", out.limit_name),
               "Name of the shared limits (default: QUEUE)"}}};
 }

@@ -28,6 +28,7 @@ struct topology_options {
     bool has_schedule = false;
     std::optional<std::uint16_t> shared_jobs; // only whether these two are given matters
     std::optional<typed_rate> shared_rate;
+    std::optional<std::uint32_t> shared_burst;
     std::string limit_name; // "": that of each queue
     action what = action::compare;
     std::vector<std::chrono::milliseconds> former_delays; // prune: besides the usual ones

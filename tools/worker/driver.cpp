@@ -36,11 +36,6 @@ bool extends_timeout(const scheduling::scheduler_options& options) {
     return options.long_runs != scheduling::long_run_policy::ignore;
 }
 
-runner_context with_handler(runner_context context, decltype(runner_context::on_ended) on_ended) {
-    context.on_ended = std::move(on_ended);
-    return context;
-}
-
 } // namespace
 
 driver::driver(scheduler& tasks, runner_context context, connections& over, uuid_source& ids,
@@ -55,10 +50,7 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
       queues_(queues),
       report_(std::move(report)),
       on_event_(context.on_event),
-      runner_(make_runner(with_handler(std::move(context),
-                                       [this](auto slots, const auto& result) {
-                                           call(&scheduler::on_runs_ended, slots, result);
-                                       }))),
+      runner_(make_runner(with_handlers(std::move(context)))),
       traits_(std::visit([](const auto& each) { return each.traits; }, runner_)),
       acks_(held_, receipts_,
             {.on_sent =
@@ -81,6 +73,17 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
         fetchers_.emplace_back(over, queues[queue], queue, sink_, held_, acks_,
                                std::bind_front(report_.on_fetch_failed, queue));
     }
+}
+
+runner_context driver::with_handlers(runner_context context) {
+    context.on_ended = [this](auto slots, const auto& result) {
+        call(&scheduler::on_runs_ended, slots, result);
+    };
+    context.on_started = [this](std::size_t slot) {
+        if (scheduler_.options().awaits_run_starts)
+            call(&scheduler::on_run_started, slot);
+    };
+    return context;
 }
 
 delivery_sink driver::make_sink() {

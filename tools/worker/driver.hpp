@@ -99,6 +99,7 @@ class driver {
     using clock = std::chrono::steady_clock;
 
     // driver.cpp: what happens
+    runner_context with_handlers(runner_context context);
     delivery_sink make_sink();
     queue_consumer& consumer_for(const scheduling::action::subscribe& request);
     void on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next);

@@ -179,7 +179,8 @@ asio::awaitable<void> worker::open() {
         co_return;
     co_await over_.control().disconnect();
     for (shared_limit& each : limits_)
-        co_await each.check_permission();
+        if (!lifecycle_.has_error())
+            co_await each.prepare();
     if (lifecycle_.has_error())
         co_return;
     // The services open their channels now, when reaching a limit costs no task its connection.
@@ -188,6 +189,10 @@ asio::awaitable<void> worker::open() {
     for (pause_watch& each : pauses_)
         if (!each.is_fresh())
             co_await each.check();
+    for (shared_limit& each : limits_)
+        co_await each.check_permission();
+    if (lifecycle_.has_error())
+        co_return;
     // Without a roll call, this channel shows whether the consumers leave one for copies.
     if (monitor_.shows_counts() || (responders_.empty() && scheduler_.channel_count() > 1))
         co_await counter_.prepare();

@@ -29,13 +29,11 @@ std::string parse_rate(const std::string& text, std::chrono::nanoseconds& interv
     return fault;
 }
 
-std::string parse_shared_rate(const std::string& text, scheduling::permit_limit& out) {
-    typed_rate rate;
+std::string parse_shared_rate(const std::string& text, typed_rate& rate) {
     if (std::string fault = read_rate(text, rate); !fault.empty())
         return fault;
     if (rate.interval() < shared_interval_min)
         return fmt::format("'{}' is more than 1000/s; give each worker a --rate instead", text);
-    out = scheduling::permits_for_rate(rate.count, rate.span);
     return "";
 }
 
@@ -128,11 +126,40 @@ void check_batch(const worker_options& options) {
     }
 }
 
+scheduling::permit_limit plan_shared_rate(const typed_rate& rate, std::uint64_t burst,
+                                          worker_options& options) {
+    if (burst == 1)
+        return scheduling::permits_for_rate(rate.count, rate.span);
+    const std::string setting =
+        fmt::format("--shared-burst {} with --shared-rate {}", burst, options.shared_rate_text);
+    if (burst > rate.count)
+        throw usage_error(fmt::format(
+            "{} would exceed the rate; lower the burst, or give the rate for a longer TIME",
+            setting));
+    if (rate.span / (rate.count / burst) > record_lifetime_max)
+        throw usage_error(setting +
+                          " would have to remember starts for more than two days; lower the burst");
+    const auto limit = scheduling::permits_for_burst(rate.count, rate.span, burst);
+    if (!limit.has_burst())
+        throw usage_error(
+            setting + " is no more than the rate allows in about a second; remove --shared-burst");
+    const std::uint64_t unused = rate.count % burst;
+    if (unused * 100 > rate.count * 3) {
+        options.shared.warnings.push_back(
+            fmt::format("{0} uses only {1} of the {2} starts; choose a burst that divides {2}",
+                        setting, rate.count - unused, rate.count));
+    }
+    return limit;
+}
+
 void complete_shared_limits(const raw_scheduling& raw, worker_options& options) {
     if (raw.shared_jobs)
         options.shared_limits.push_back({.count = *raw.shared_jobs});
     if (raw.shared_rate)
-        options.shared_limits.push_back(*raw.shared_rate);
+        options.shared_limits.push_back(
+            plan_shared_rate(*raw.shared_rate, raw.shared_burst.value_or(1), options));
+    else if (raw.shared_burst)
+        throw usage_error("--shared-burst needs a --shared-rate");
     if (options.shared_limits.empty()) {
         if (!options.limit_name.empty())
             throw usage_error("--shared-limit needs --shared-jobs or --shared-rate");
@@ -165,7 +192,7 @@ void complete_shared_limits(const raw_scheduling& raw, worker_options& options) 
 } // namespace
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
-    const auto read_shared_rate = [&out](const std::string& text, scheduling::permit_limit& to) {
+    const auto read_shared_rate = [&out](const std::string& text, typed_rate& to) {
         out.shared_rate_text = text;
         return parse_shared_rate(text, to);
     };
@@ -201,8 +228,13 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
          {"--shared-rate", takes::parsed("N/TIME", raw.shared_rate, read_shared_rate),
           "Limit how often tasks start, over all workers",
           "Give every worker the same value, from 1/d to 1000/s. Retries count as starts."},
+         {"--shared-burst", takes::number(raw.shared_burst, {1, shared_burst_max}),
+          "Let N tasks start at once under --shared-rate",
+          "The rate still holds over its TIME: 1000/h with a burst of 100 allows 100 starts in any "
+          "6 minutes. Choose a divisor of the rate's number, and give every worker the same value. "
+          "By default, starts are evenly spaced."},
          {"--shared-limit", takes::text("NAME", out.limit_name),
-          "Share these two limits among several queues",
+          "Share these limits among several queues",
           "Workers with the same NAME count together. The default is the name of the queue."},
          {"--batch", takes::number(out.batch_size, {1, 10'000}),
           "Give one command up to N bodies, one per line of stdin",
@@ -264,9 +296,10 @@ void complete_scheduling(const raw_scheduling& raw, worker_options& options) {
     complete_shared_limits(raw, options);
     if (options.rate.interval.count() == 0) {
         if (raw.burst)
-            throw usage_error(raw.shared_rate
-                                  ? "--burst applies only to --rate, not to --shared-rate"
-                                  : "--burst needs a --rate");
+            throw usage_error(
+                raw.shared_rate
+                    ? "--burst applies only to --rate, not to --shared-rate; use --shared-burst"
+                    : "--burst needs a --rate");
         return;
     }
     const auto soon =
@@ -296,6 +329,8 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .lease_time = from.lease_time,
         .kills_on_loss = from.kills_on_lost,
         .has_drain_timeout = from.drain_timeout.has_value()};
+    result.awaits_run_starts =
+        from.runner() == runner_kind::stay_open && result.start_interval().count() > 0;
     for (const queue_choice& each : from.queues)
         result.weights.push_back(each.weight);
     if (from.runner() == runner_kind::print) { // each body on its way to stdout is a run

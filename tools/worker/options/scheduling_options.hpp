@@ -3,6 +3,7 @@
 #include <cli/command_line.hpp>
 #include <scheduler/lifecycle.hpp>
 #include <scheduler/options.hpp>
+#include <units/rate.hpp>
 #include <worker/options/options.hpp>
 
 #include <string>
@@ -17,7 +18,8 @@ struct raw_scheduling {
     std::string instance; // of a systemd unit, still escaped
     std::optional<std::uint16_t> burst;
     std::optional<std::uint16_t> shared_jobs;
-    std::optional<scheduling::permit_limit> shared_rate;
+    std::optional<typed_rate> shared_rate;
+    std::optional<std::uint32_t> shared_burst;
 };
 
 option_group scheduling_options(worker_options& out, raw_scheduling& raw);

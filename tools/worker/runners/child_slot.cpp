@@ -214,6 +214,8 @@ void child_slot::execute(child_action::send_request /*request*/) {
     input_.send(request_);
     if (request_.capacity() > kept_request_size_max)
         std::string().swap(request_);
+    if (supervisor_.has_answered()) // otherwise it may still be loading
+        context_.on_started(number_);
 }
 
 void child_slot::execute(child_action::check_request /*request*/) {
@@ -221,8 +223,10 @@ void child_slot::execute(child_action::check_request /*request*/) {
     if (run_ && !run_->is_sent)
         execute(child_action::send_request{});
     const bool has_reader = input_.has_reader(); // first, because a child may read and then close
-    call(&child_supervisor::on_request_checked,
-         is_request_read() ? read : (has_reader ? unread : refused));
+    const bool is_read = is_request_read();
+    call(&child_supervisor::on_request_checked, is_read ? read : (has_reader ? unread : refused));
+    if (is_read)
+        context_.on_started(number_);
 }
 
 /// While stdout is paused, the answer may be waiting in its pipe. An orphan may be working for any

@@ -39,6 +39,8 @@ struct runner_context {
     std::function<void(const scheduling::task_event&)> on_event;
     /// The runs in these slots have ended. It may be called from within start() or terminate().
     std::function<void(std::span<const std::size_t>, const scheduling::run_result&)> on_ended = {};
+    /// For --stay-open: the child in that slot has taken its task. It may be called repeatedly.
+    std::function<void(std::size_t)> on_started = {};
 };
 
 /// What a runner needs from the rest of the worker.

@@ -3,9 +3,9 @@
 #include <broker/errors.hpp>
 #include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
-#include <broker/side_channel.hpp>
 #include <io/escalate.hpp>
 #include <task_format/format.hpp>
+#include <units/number.hpp>
 
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
@@ -18,10 +18,11 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-constexpr consumer_options permit_consumer{.prefetch_count = 0, .no_ack = true};
-constexpr std::chrono::hours line_renewal_interval{1};
+constexpr std::chrono::hours records_renewal_interval{12};
+/// Then a record is replaced by a copy. RabbitMQ 4.0 to 4.2 would drop it after 20 requeues.
+constexpr std::uint64_t record_requeues_max = 15;
 constexpr std::uint64_t permit_roll_rounds = 4;
-constexpr std::chrono::seconds permit_roll_time_max{1};
+constexpr std::chrono::seconds permit_roll_time_max{3};
 
 } // namespace
 
@@ -48,6 +49,9 @@ asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request
     case kind::roll_call:
         answer = co_await call_roll(request.count);
         break;
+    case kind::renew:
+        co_await renew();
+        break;
     case kind::count_line:
         answer = co_await count_line(request.count > 0);
         break;
@@ -55,27 +59,33 @@ asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request
     co_return answer;
 }
 
-/// Closes all consumers, so that the main connection restores none when it reconnects.
-void permit_client::drop_consumers() {
-    for (const auto& [number, each] : std::exchange(permits_, {}))
-        each.close(asio::detached);
-    place_in_line_ = {};
+void permit_client::close() {
+    abandon_roll_call();
+    pool_.close(purpose::permits);
 }
 
 // --- setting up
 
 /// Consumers that have survived a failure stay, because their tasks may be running.
 asio::awaitable<void> permit_client::restore(std::uint64_t permit_count) {
-    if (!connection_ || !connection_->is_open() || (uses_main() && permits_.empty()))
-        co_await connect();
-    questions_ = co_await connection_->open_channel();
-    co_await declare(options_.queues.permits);
+    if (!is_prepared_)
+        co_await prepare();
+    is_prepared_ = false;
     co_await hold(permit_count);
+    co_await renew();
+}
+
+asio::awaitable<void> permit_client::prepare() {
+    if (!channel_ || channel_.reason()) {
+        if (!connection_ || !connection_->is_open() || uses_main())
+            co_await connect();
+        co_await replace_channel();
+    }
+    co_await declare(options_.queues.permits);
     co_await declare(options_.queues.line);
     if (options_.records_starts)
         co_await declare(options_.queues.starts);
-    co_await renew(queue());
-    co_await renew(options_.queues.line.name());
+    is_prepared_ = true;
 }
 
 asio::awaitable<void> permit_client::connect() {
@@ -84,6 +94,26 @@ asio::awaitable<void> permit_client::connect() {
     if (!uses_main())
         connection_->plain.wait_closed(
             [this](const close_reason& why) { options_.on_lost(to_error(why)); });
+}
+
+asio::awaitable<void> permit_client::replace_channel() {
+    permits_.clear();
+    place_in_line_ = {};
+    channel_ = co_await connection_->open_channel();
+}
+
+/// Once the broker has refused further consumers on the channel, each gets a channel of its own.
+asio::awaitable<consumer> permit_client::subscribe(std::string name) {
+    channel on = channel_;
+    if (has_consumer_limit_)
+        on = co_await connection_->open_channel();
+    try {
+        consumer added = co_await consumer::open_no_ack(on, name);
+        co_return added;
+    } catch (const error& fault) {
+        has_consumer_limit_ |= kind_of(fault) == refusal_kind::consumer_limit;
+        throw;
+    }
 }
 
 /// A queue with other arguments is refused: a permit would swallow its messages. Without the
@@ -95,22 +125,22 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
                                        .arguments = plan.arguments().view()};
     std::optional<error> refusal;
     try {
-        co_await questions_.request(request);
+        co_await channel_.request(request);
         co_return;
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused && !is_queue_limit(fault))
             throw;
         refusal.emplace(fault);
     }
-    questions_ = co_await connection_->open_channel();
+    co_await replace_channel();
     if (is_queue_limit(*refusal)) {
         if (control_.reclaimer())
             co_await control_.reclaimer()();
-        co_await questions_.request(request);
+        co_await channel_.request(request);
         co_return;
     }
     try {
-        co_await read_queue_counts(questions_, plan.name());
+        co_await read_queue_counts(channel_, plan.name());
     } catch (const error& fault) {
         if (!is_missing(fault))
             throw;
@@ -119,10 +149,12 @@ asio::awaitable<void> permit_client::declare(planned_queue plan) {
 }
 
 /// A basic.get restarts the queue's expiry, and fails without a leader or the read permission.
-asio::awaitable<void> permit_client::renew(std::string name) {
-    const side_channel on(control_, {questions_});
-    co_await on.count_by_leader(name);
-    renew_at_ = clock::now() + line_renewal_interval;
+asio::awaitable<void> permit_client::renew() {
+    spec::basic::get request{.queue = queue(), .no_ack = true};
+    co_await channel_.request(request);
+    request.queue = options_.queues.line.name();
+    co_await channel_.request(request);
+    co_await count_starts();
 }
 
 // --- permits
@@ -133,7 +165,7 @@ asio::awaitable<void> permit_client::hold(std::uint64_t permit_count) {
         co_await last.cancel();
     }
     while (permits_.size() < permit_count) {
-        const consumer added = co_await connection_->open_consumer(queue(), permit_consumer);
+        const consumer added = co_await subscribe(queue());
         permits_.emplace(++last_number_, added);
         asio::co_spawn(strand_, listen(last_number_, added), escalate);
     }
@@ -145,8 +177,11 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
             const delivery message = co_await permit.next();
             if (number != last_number_ || roll_call_id_.empty())
                 continue;
-            if (message.properties().correlation_id == roll_call_id_)
-                heard_.push_back(message.properties().timestamp.value_or(0));
+            std::uint64_t position = 0;
+            const std::string text(message.properties().message_id.value_or(""));
+            if (message.properties().correlation_id == roll_call_id_ &&
+                parse_number(text, {0, scheduling::unlimited}, position).empty())
+                heard_.push_back(position);
             else
                 roll_call_id_.clear();
             has_heard_.now();
@@ -157,33 +192,73 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
     }
 }
 
-/// A queue that cannot reach its leader reports no consumers, not even this worker's.
+/// A queue that cannot reach its leader reports no consumers, not even this worker's. The records
+/// are counted last, so a permit that is being replaced by its record cannot be missed.
 asio::awaitable<std::uint64_t> permit_client::count_taken() {
-    const queue_counts counts = co_await read_queue_counts(questions_, queue());
+    const queue_counts counts = co_await read_queue_counts(channel_, queue());
     if (counts.consumers < permits_.size())
         throw error(failure{errc::request_timed_out});
+    consumer_count_ = counts.consumers;
     const std::uint64_t start_count = co_await count_starts();
     co_return counts.consumers + start_count;
 }
 
+/// A record that somebody is peeking at shows as a consumer. Only the leader can confirm a zero.
 asio::awaitable<std::uint64_t> permit_client::count_starts() {
     if (!options_.records_starts)
         co_return 0;
-    const std::string& name = options_.queues.starts.name();
-    const side_channel on(control_, {questions_});
-    queue_counts counts = co_await read_queue_counts(on, name);
-    if (counts.ready == 0 && !permits_.empty()) // a permit depends on this zero
-        counts.ready = co_await on.count_by_leader(name);
-    co_return counts.ready;
+    const queue_counts counts = co_await read_queue_counts(channel_, options_.queues.starts.name());
+    std::uint64_t count = counts.ready + counts.consumers;
+    if (count == 0)
+        count = co_await peek_at_records();
+    co_return count;
 }
 
-asio::awaitable<publish_outcome> permit_client::record_start(std::chrono::milliseconds time) {
-    return publish(options_.queues.starts.name(), std::to_string(time.count()));
+/// Counts them with a basic.get, which also restarts their queue's expiry.
+asio::awaitable<std::uint64_t> permit_client::peek_at_records() {
+    const channel on = channel_;
+    const spec::basic::get request{.queue = options_.queues.starts.name()};
+    const got oldest = co_await on.request(request);
+    renew_records_at_ = clock::now() + records_renewal_interval;
+    if (oldest.empty)
+        co_return 0;
+    bool is_replaced = false;
+    if (oldest.message.delivery_count() >= record_requeues_max) {
+        const std::string expiration(oldest.message.properties().expiration.value_or("0"));
+        const publish_outcome outcome = co_await publish_record(expiration);
+        is_replaced = outcome.confirmed();
+    }
+    const spec::basic::ack remove{oldest.message.delivery_tag(), false};
+    const spec::basic::nack requeue{oldest.message.delivery_tag(), false, true};
+    if (is_replaced)
+        co_await on.send(remove);
+    else
+        co_await on.send(requeue);
+    co_return oldest.message_count + 1;
 }
 
-asio::awaitable<publish_outcome> permit_client::publish(std::string name, std::string expiration) {
+asio::awaitable<void> permit_client::renew_records() {
+    try {
+        if (clock::now() >= renew_records_at_)
+            co_await peek_at_records();
+    } catch (const error& fault) {
+        channel_.close(asio::detached); // it may hold a record
+        options_.on_lost(fault);
+    }
+}
+
+asio::awaitable<publish_outcome> permit_client::publish_record(std::string expiration) {
     const spec::basic::properties properties{.delivery_mode = 2, .expiration = expiration};
-    publish_outcome outcome = co_await control_.publish(name, properties, "");
+    publish_outcome outcome =
+        co_await control_.publish(options_.queues.starts.name(), properties, "");
+    co_return outcome;
+}
+
+/// A permit swallows the message, or else the next renew() does.
+asio::awaitable<publish_outcome> permit_client::try_publishing() {
+    co_await renew(); // without a leader, no confirm would come
+    const spec::basic::properties none;
+    publish_outcome outcome = co_await control_.publish(queue(), none, "");
     co_return outcome;
 }
 
@@ -195,10 +270,8 @@ asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {
         co_await place.cancel();
     }
     if (joins && !is_in_line)
-        place_in_line_ = co_await connection_->open_consumer(name, permit_consumer);
-    if (clock::now() >= renew_at_)
-        co_await renew(name);
-    const queue_counts counts = co_await read_queue_counts(questions_, name);
+        place_in_line_ = co_await subscribe(name);
+    const queue_counts counts = co_await read_queue_counts(channel_, name);
     co_return counts.consumers;
 }
 
@@ -206,23 +279,16 @@ asio::awaitable<std::uint64_t> permit_client::count_line(bool joins) {
 /// one consumer gets every third of a numbered series, three are live. Nobody has to answer, and a
 /// frozen worker still counts. Source: RabbitMQ, rabbit_fifo.erl, checkout_one/4.
 asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
+    if (consumer_count_ == permits_.size())
+        co_return taken;
     if (control_.is_blocked())
         co_return 0;
     const std::string id = roll_call_id_ = uuid_source().next();
     heard_.clear();
-    try {
-        const pooled_channel on = co_await pool_.open_channel(purpose::control);
-        const spec::basic::publish method{.routing_key = queue()};
-        for (std::uint64_t number = 0; number < taken * permit_roll_rounds; ++number) {
-            const spec::basic::properties properties{.correlation_id = id, .timestamp = number};
-            co_await on.handle.publish(method, properties, std::string_view{});
-        }
-        const auto deadline = clock::now() + permit_roll_time_max;
-        while (roll_call_id_ == id && heard_.size() < permit_roll_rounds && clock::now() < deadline)
-            co_await has_heard_.wait_until(deadline);
-    } catch (const error&) { // a loss of the permits is reported by itself
-        roll_call_id_.clear();
-    }
+    asio::co_spawn(strand_, send_series(id, consumer_count_ * permit_roll_rounds), asio::detached);
+    const auto deadline = clock::now() + permit_roll_time_max;
+    while (roll_call_id_ == id && heard_.size() < permit_roll_rounds && clock::now() < deadline)
+        co_await has_heard_.wait_until(deadline);
     if (std::exchange(roll_call_id_, {}) != id || heard_.size() < permit_roll_rounds)
         co_return 0;
     std::uint64_t live = 0;
@@ -231,6 +297,27 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     const std::uint64_t start_count = co_await count_starts();
     const std::uint64_t still_taken = co_await count_taken(); // those that have left were live
     co_return live + start_count + scheduling::saturating_sub(taken, still_taken);
+}
+
+/// The first message goes alone, so that a refusal is not repeated for each of them.
+asio::awaitable<void> permit_client::send_series(std::string id, std::uint64_t count) {
+    const bool is_confirmed = co_await send_numbered(id, 0);
+    for (std::uint64_t number = 1; number < count && is_confirmed; ++number)
+        asio::co_spawn(strand_, send_numbered(id, number), asio::detached);
+    if (!is_confirmed)
+        abandon_roll_call();
+}
+
+void permit_client::abandon_roll_call() {
+    roll_call_id_.clear();
+    has_heard_.now();
+}
+
+asio::awaitable<bool> permit_client::send_numbered(std::string id, std::uint64_t number) {
+    const std::string text = std::to_string(number);
+    const spec::basic::properties properties{.correlation_id = id, .message_id = text};
+    const publish_outcome outcome = co_await control_.publish(queue(), properties, "");
+    co_return outcome.confirmed();
 }
 
 } // namespace taskwire::tools::worker

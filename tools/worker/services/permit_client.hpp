@@ -34,17 +34,20 @@ class permit_client {
 
     permit_client(connections& over, settings options);
 
+    /// Opens the channel and declares the queues, ahead of the first request.
+    asio::awaitable<void> prepare();
+    bool is_prepared() const { return is_prepared_; }
     asio::awaitable<std::uint64_t> execute(scheduling::permit_request request);
-    /// Keeps the permit taken for that long, even if the worker exits.
-    asio::awaitable<publish_outcome> record_start(std::chrono::milliseconds time);
+    /// Keeps a permit taken for that many milliseconds, even if the worker exits.
+    asio::awaitable<publish_outcome> publish_record(std::string expiration);
+    /// Call it after a record: publishing does not keep a queue from expiring.
+    asio::awaitable<void> renew_records();
     /// How many records have not expired.
     asio::awaitable<std::uint64_t> count_starts();
-    /// Publishes to no queue, to find out whether the user may record starts.
-    asio::awaitable<publish_outcome> try_publishing() { return publish("", "0"); }
-    /// Call it when it uses_main() and that connection is lost.
-    void drop_consumers();
+    /// Finds out whether the user may record starts. It must be prepared.
+    asio::awaitable<publish_outcome> try_publishing();
     /// Frees all permits, and ends the request in flight.
-    void close() { pool_.close(purpose::permits); }
+    void close();
 
     const std::string& queue() const { return options_.queues.permits.name(); }
     bool uses_main() const { return connection_ && connection_->recovering; }
@@ -54,25 +57,33 @@ class permit_client {
 
     asio::awaitable<void> restore(std::uint64_t permit_count);
     asio::awaitable<void> connect();
+    asio::awaitable<void> replace_channel();
+    asio::awaitable<consumer> subscribe(std::string name);
     asio::awaitable<void> declare(planned_queue plan);
-    asio::awaitable<void> renew(std::string name);
+    asio::awaitable<void> renew();
     asio::awaitable<void> hold(std::uint64_t permit_count);
     asio::awaitable<void> listen(std::uint64_t number, consumer permit);
     asio::awaitable<std::uint64_t> count_taken();
-    asio::awaitable<publish_outcome> publish(std::string name, std::string expiration);
+    asio::awaitable<std::uint64_t> peek_at_records();
     asio::awaitable<std::uint64_t> count_line(bool joins);
     asio::awaitable<std::uint64_t> call_roll(std::uint64_t taken);
+    asio::awaitable<void> send_series(std::string id, std::uint64_t count);
+    void abandon_roll_call();
+    asio::awaitable<bool> send_numbered(std::string id, std::uint64_t number);
 
     strand strand_;
     connection_pool& pool_;
     control_channel& control_;
     settings options_;
     connection_ptr connection_; // null before the first request
-    channel questions_;
+    channel channel_;           // for all requests and consumers
+    bool is_prepared_ = false;  // since the last restore()
+    bool has_consumer_limit_ = false;
     std::map<std::uint64_t, consumer> permits_; // by a number that grows
     std::uint64_t last_number_ = 0;
     consumer place_in_line_;
-    clock::time_point renew_at_ = {};
+    std::uint64_t consumer_count_ = 0; // of all workers, at the last count
+    clock::time_point renew_records_at_ = {};
 
     std::string roll_call_id_;         // "" unless a roll call is under way and undisturbed
     std::vector<std::uint64_t> heard_; // its messages that the newest consumer has got

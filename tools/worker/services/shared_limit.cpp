@@ -14,7 +14,7 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-constexpr std::chrono::seconds last_start_wait_max{2};
+constexpr std::chrono::seconds record_wait_max{2};
 constexpr std::chrono::seconds record_check_interval{1};
 constexpr std::chrono::seconds record_retry_pause{5};
 
@@ -44,7 +44,19 @@ std::string shared_limit::setting() const {
                                                : std::to_string(pool_.limit().count));
 }
 
+asio::awaitable<void> shared_limit::prepare() {
+    try {
+        co_await client_.prepare();
+    } catch (const error& fault) {
+        if (fault.code() == errc::cancelled) // by a stop
+            throw;
+        on_failure(fault);
+    }
+}
+
 asio::awaitable<void> shared_limit::run() {
+    if (pool_.limit().records_starts())
+        asio::co_spawn(context_.executor, keep_records(), escalate);
     while (!is_stopped()) {
         const auto request = pool_.next_request(clock::now());
         if (!request) {
@@ -69,10 +81,8 @@ asio::awaitable<void> shared_limit::run() {
 void shared_limit::on_scheduled() {
     if (pool_.request_at() < wakes_at_)
         wake();
-    if (pool_.limit().records_starts() && recording_until_ != pool_.occupied_until()) {
-        recording_until_ = pool_.occupied_until();
-        asio::co_spawn(context_.executor, keep_record(recording_until_), escalate);
-    }
+    if (std::exchange(occupied_until_, pool_.occupied_until()) != pool_.occupied_until())
+        record_pause_.now();
     if (!is_reached() || std::exchange(has_waited_, true))
         return;
     const std::string& name = context_.options.limit_name;
@@ -87,7 +97,7 @@ void shared_limit::on_scheduled() {
 // --- the record of a start, which holds a slow rate after this worker has exited
 
 asio::awaitable<void> shared_limit::check_permission() {
-    if (!pool_.limit().records_starts())
+    if (!pool_.limit().records_starts() || !client_.is_prepared())
         co_return;
     try {
         const publish_outcome outcome = co_await client_.try_publishing();
@@ -103,32 +113,43 @@ void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
     if (outcome.code() != reply_code::access_refused)
         return;
     const advice reason = advise(outcome.code(), outcome.text(), context_.queues.front().context);
-    on_fatal_({fmt::format("cannot record starts for {}: {}", setting(), reason.problem),
-               "a rate below 55/m needs the write permission on 'amq.default'", reason.code});
+    on_fatal_(
+        {fmt::format("cannot record starts for {}: {}", setting(), reason.problem),
+         "a rate below 55/m or with --shared-burst needs the write permission on 'amq.default'",
+         reason.code});
 }
 
-asio::awaitable<void> shared_limit::keep_record(clock::time_point until) {
-    while (clock::now() < until && !is_stopped()) {
-        if (recorded_until_ == until && problem_.empty())
-            co_await check_record(until);
-        if (recorded_until_ < until)
-            co_await record_start(until);
-        const auto pause = recorded_until_ < until ? record_retry_pause : record_check_interval;
-        if (!is_stopped())
-            co_await record_pause_.wait_until(std::min(until, clock::now() + pause));
+asio::awaitable<void> shared_limit::keep_records() {
+    while (!is_stopped()) {
+        const clock::time_point until = pool_.unrecorded_until(clock::now());
+        if (until != scheduling::never) {
+            const bool is_recorded = co_await record_start(until);
+            if (!is_recorded && !is_stopped())
+                co_await record_pause_.wait_for(record_retry_pause);
+        } else if (clock::now() >= pool_.occupied_until()) {
+            co_await record_pause_.wait();
+        } else {
+            co_await record_pause_.wait_for(record_check_interval);
+            if (!has_unrecorded_start() && problem_.empty() && !is_stopped())
+                co_await check_record(pool_.occupied_until());
+        }
     }
 }
 
-asio::awaitable<void> shared_limit::record_start(clock::time_point until) {
+asio::awaitable<bool> shared_limit::record_start(clock::time_point until) {
     std::string obstacle;
     try {
         const auto left = std::max<clock::duration>(until - clock::now(), {});
-        const publish_outcome outcome =
-            co_await client_.record_start(std::chrono::ceil<std::chrono::milliseconds>(left));
-        if (outcome.confirmed()) {
-            recorded_until_ = std::max(recorded_until_, until);
+        const std::string expiration =
+            std::to_string(std::chrono::ceil<std::chrono::milliseconds>(left).count());
+        const publish_outcome outcome = co_await client_.publish_record(expiration);
+        if (outcome.confirmed())
+            co_await client_.renew_records();
+        if (outcome.confirmed() && !is_stopped()) {
+            pool_.on_recorded(until);
             recorded_.now();
-            co_return;
+            context_.intake.call(&scheduling::scheduler::on_deadline);
+            co_return true;
         }
         fail_if_forbidden(outcome);
         obstacle = outcome.text();
@@ -140,6 +161,7 @@ asio::awaitable<void> shared_limit::record_start(clock::time_point until) {
             fmt::format("cannot record a start for --shared-rate, so the next "
                         "task can start early if this worker exits: {}",
                         obstacle));
+    co_return false;
 }
 
 /// AMQP does not show policies, so only a record that goes early reveals a message-ttl.
@@ -151,20 +173,25 @@ asio::awaitable<void> shared_limit::check_record(clock::time_point until) {
     } catch (const error&) { // run() gets it too, on the same channel
         co_return;
     }
-    recorded_until_ = {};
-    context_.log.warning_once(fmt::format(
-        "the broker has dropped the record of a start early, so {} holds only while this worker "
-        "runs; exempt '{}' from message-ttl policies",
-        setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
+    context_.log.warning_once(
+        fmt::format("the broker has dropped the record of a start early, so {} can be exceeded; "
+                    "exempt '{}' from message-ttl policies",
+                    setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
+    co_await record_start(until);
 }
 
 // --- the end
 
 asio::awaitable<void> shared_limit::await_last_start() {
-    const auto deadline = std::min(pool_.occupied_until(), clock::now() + last_start_wait_max);
-    while (recorded_until_ < pool_.occupied_until() && clock::now() < deadline)
+    if (!pool_.limit().records_starts())
+        co_await recorded_.wait_until(pool_.occupied_until());
+    for (bool has_progressed = true; has_progressed && has_unrecorded_start();) {
+        const clock::time_point oldest = pool_.unrecorded_until(clock::now());
+        const clock::time_point deadline = std::min(oldest, clock::now() + record_wait_max);
         co_await recorded_.wait_until(deadline);
-    if (std::max(recorded_until_, clock::now()) < pool_.occupied_until())
+        has_progressed = clock::now() < deadline;
+    }
+    if (has_unrecorded_start())
         context_.log.warning(fmt::format("the broker has not confirmed the record of the last "
                                          "start, so the next task can exceed {}",
                                          setting()));
@@ -190,19 +217,20 @@ void shared_limit::on_restored() {
 }
 
 void shared_limit::on_main_lost(const error& cause) {
-    if (!client_.uses_main())
-        return;
-    client_.drop_consumers();
-    on_failure(cause);
+    if (client_.uses_main())
+        on_failure(cause);
 }
 
 void shared_limit::on_failure(const error& fault) {
     if (is_stopped())
         return;
     pool_.on_failure(clock::now());
+    context_.over.make_room(fault);
     const advice reason = explain(fault);
     problem_ = fmt::format("cannot check {}: {}", option(), reason.problem);
-    if (!has_worked_ && is_channel_error(fault) && !is_away(fault))
+    const bool is_lasting =
+        (is_channel_error(fault) && !is_away(fault)) || fault.code() == errc::channels_exhausted;
+    if (!has_worked_ && is_lasting)
         on_fatal_({problem_, reason.remedy, reason.code});
     else if (!std::exchange(is_reported_, true))
         context_.log.warning(problem_ + "; no task starts until that works again");

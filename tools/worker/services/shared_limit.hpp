@@ -19,6 +19,8 @@ class shared_limit : public service {
     shared_limit(const service_context& context, scheduling::permit_pool& pool,
                  std::function<void(const advice&)> on_fatal);
 
+    /// Opens its channel, before optional ones can use up a limit.
+    asio::awaitable<void> prepare();
     /// Before the worker takes tasks: it fails if the user may not record starts.
     asio::awaitable<void> check_permission();
     asio::awaitable<void> run();
@@ -27,7 +29,8 @@ class shared_limit : public service {
     void on_scheduled();
     /// The broker was down when the worker started, so others may still have to reclaim permits.
     void on_early_outage() { pool_.on_failure(clock::now()); }
-    /// Waits, for two seconds at most, until an exit lets no other worker start too early.
+    /// Waits until an exit lets no other worker start too early, but two seconds at most for a
+    /// record.
     asio::awaitable<void> await_last_start();
     void close();
 
@@ -42,8 +45,11 @@ class shared_limit : public service {
     void on_restored();
     void on_failure(const error& fault);
     advice explain(const error& fault) const;
-    asio::awaitable<void> keep_record(clock::time_point until);
-    asio::awaitable<void> record_start(clock::time_point until);
+    asio::awaitable<void> keep_records();
+    bool has_unrecorded_start() const {
+        return pool_.unrecorded_until(clock::now()) != scheduling::never;
+    }
+    asio::awaitable<bool> record_start(clock::time_point until);
     asio::awaitable<void> check_record(clock::time_point until);
     void fail_if_forbidden(const publish_outcome& outcome);
 
@@ -52,8 +58,7 @@ class shared_limit : public service {
     std::function<void(const advice&)> on_fatal_;
     permit_client client_;
     clock::time_point wakes_at_ = {};
-    clock::time_point recording_until_ = {};
-    clock::time_point recorded_until_ = {};
+    clock::time_point occupied_until_ = {}; // at the last on_scheduled()
     wake_up recorded_;
     wake_up record_pause_;
     std::string problem_;
