@@ -64,6 +64,8 @@ taskwire_add_test(chaos.moves extra GROUP chaos ${own_broker}
     ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
 taskwire_add_test(chaos.schedules extra GROUP chaos ${own_broker}
     ${here}/schedules.py ${taskwire} ${broker_sh} faults)
+taskwire_add_test(chaos.schedule_deploys extra GROUP chaos ${own_broker}
+    ${here}/schedule_deploys.py ${taskwire} ${broker_sh})
 taskwire_add_test(chaos.shared_limits extra GROUP chaos ${own_broker}
     ${here}/shared_limits.py ${taskwire} ${broker_sh} faults cluster)
 taskwire_add_test(chaos.delays extra EVERY_VERSION_IF_LONG ${own_broker}

@@ -28,6 +28,17 @@ def random_field(rng, low, high, names):
     return rng.choice(["*", "*", f"*/{rng.randint(1, high)}", item(), item(), f"{item()},{item()}"])
 
 
+def with_relative_day(rng, fields):
+    """croniter cannot combine these with the other day field, or with a plain day of the week."""
+    def weekday():
+        number = rng.randrange(7)
+        return rng.choice([f"L{number}", f"{rng.choice([number, FIELDS[4][2].split()[number]])}#{rng.randint(1, 5)}"])
+
+    day, weekdays = rng.choice([("L", "*"), (f"{rng.randint(1, 28)},L", "*"), ("*", weekday()),
+                                ("*", f"{weekday()},{weekday()}")])
+    return [*fields[:2], day, fields[3], weekdays]
+
+
 def our_runs(taskwire, fields, start):
     done = subprocess.run([taskwire, "schedule", "--next", str(RUN_COUNT), "--from", f"{start.isoformat()}Z",
                            " ".join(fields)], capture_output=True, text=True, timeout=60)
@@ -70,10 +81,13 @@ def compare(ours, fields, start):
 def main(taskwire, count=10_000 if os.environ.get("TASKWIRE_TEST_LONG") == "1" else 300):
     rng = random.Random(int(os.environ.get("TASKWIRE_TEST_SEED", 1)))
     kinds = collections.Counter()
-    for _ in range(int(count)):
+    for number in range(int(count)):
         fields = [random_field(rng, *each) for each in FIELDS]
         start = datetime.datetime(2024, 1, 1) + datetime.timedelta(seconds=rng.randrange(10 * 365 * 86400))
         kinds[compare(our_runs(taskwire, fields, start), fields, start)] += 1
+        if number % 3 == 0:
+            fields = with_relative_day(rng, fields)
+            kinds["with L or #: " + compare(our_runs(taskwire, fields, start), fields, start)] += 1
     for kind, number in kinds.most_common():
         print(f"{number:6} {kind}")
 

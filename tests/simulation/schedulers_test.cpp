@@ -19,6 +19,7 @@ struct cluster_scenario {
     std::size_t catch_up = catch_up_max;
     bool has_crashes = false;
     std::chrono::seconds wrong_clock{0}; // of one more scheduler
+    bool has_names = false;              // each start has a name for the entries, or not
 };
 
 class scheduler_cluster {
@@ -73,8 +74,8 @@ class scheduler_cluster {
         for (const entry& each : entries_) {
             for (instant run = each.when.next(simulation_start + 25s); run <= simulation_end;
                  run = each.when.next(run)) {
-                INFO(each.label, " at ", format_utc(run));
-                check(ledger_[{each.key, run}]);
+                INFO(each.label(), " at ", format_utc(run));
+                check(ledger_[{each.times_hash, run}]);
             }
         }
     }
@@ -93,13 +94,21 @@ class scheduler_cluster {
             victim.process->on_connected(victim.down_until + victim.skew);
     }
 
+    std::vector<entry> deployed_entries() {
+        std::vector<entry> result = entries_;
+        for (entry& each : result)
+            if (scenario_.has_names && random_() % 2 == 0)
+                each = parse_entry(each.when_text, {}, "q", "", each.times_hash);
+        return result;
+    }
+
     void step(machine& host) {
         if (now_ < host.down_until)
             return;
         const instant clock = now_ + host.skew;
         if (!host.process) {
             host.process = std::make_unique<planner>(scenario_.catch_up);
-            host.process->set_entries(entries_, clock, true);
+            host.process->set_entries(deployed_entries(), clock, true);
             host.process->on_connected(clock);
         }
         if (strikes(60))
@@ -115,7 +124,7 @@ class scheduler_cluster {
         for (entry_plan& each : turn.entries) {
             for (; each.confirmed < each.runs.size() && !strikes(20); ++each.confirmed) {
                 const instant time = each.runs[each.confirmed];
-                run_record& run = ledger_[{each.source->key, time}];
+                run_record& run = ledger_[{each.source->times_hash, time}];
                 ++(is_stored ? run.recorded : run.unrecorded);
                 run.is_punctual = run.is_punctual || std::chrono::abs(now_ - time) <= 1min;
             }
@@ -159,6 +168,10 @@ TEST_CASE("schedulers with skewed clocks publish each run exactly once") {
 
 TEST_CASE("schedulers that crash miss no run") {
     simulate_schedulers({.has_crashes = true}, 100);
+}
+
+TEST_CASE("schedulers with and without names for their entries share the runs") {
+    simulate_schedulers({.has_crashes = true, .has_names = true}, 40);
 }
 
 TEST_CASE("a scheduler with a wrong clock does not silence the others") {

@@ -106,6 +106,41 @@ TEST_CASE("a task's id depends on the meaning of its entry, and is the same in e
     CHECK(entries_of("@daily q\n@midnight q").size() == 1);
 }
 
+TEST_CASE("days can be counted within their month") {
+    check_runs("0 0 L * ?", "UTC", {"2028-01-31T00:00", "2028-02-29T00:00", "2028-03-31T00:00"});
+    check_runs("0 0 ? * mon#1", "UTC", {"2027-03-01T00:00", "2027-04-05T00:00"});
+    check_runs("0 0 * * friL", "UTC", {"2027-12-01T00:00", "2027-12-31T00:00", "2028-01-28T00:00"});
+    check_runs("0 0 * feb 7#5", "UTC", {"2088-02-29T00:00", "2128-02-29T00:00"});
+    CHECK(key_of("0 0 ? * 5L q") == key_of("0 0 * * L5 q"));
+}
+
+TEST_CASE("a name identifies an entry within its queue") {
+    CHECK(key_of("a: @daily q b") == "6d2c1e1e7071e3c4");
+    for (const char* same : {"a:\t0 1 * * * q x: y", "a:0 1 * * * q", " a : @hourly q x=1"})
+        CHECK(key_of(same) == key_of("a: @daily q b"));
+    CHECK(entries_of("2nd:db: @daily q").at(0).name == "2nd:db");
+    CHECK(entries_of("a: @daily q\nb: @daily q\na: @daily r").size() == 3);
+    CHECK(entries_of("a: @daily q\n@daily q").size() == 1);
+    CHECK(entries_of("@daily q\na: @daily q").size() == 1);
+    CHECK_THROWS_WITH(entries_of("a: @daily q\na: @hourly q"),
+                      doctest::Contains("file:2: line 1 already has the name 'a'"));
+}
+
+TEST_CASE("a line that was probably meant otherwise draws a warning") {
+    const auto warning_count = [](const std::string& rest) {
+        std::vector<std::string> warnings;
+        CHECK(parse_crontab("0 3 * * * " + rest, "file", {}, warnings).size() == 1);
+        return warnings.size();
+    };
+    for (const std::string doubtful :
+         {"/usr/bin/flock -n x", "~/sync", "$HOME/x", "./x", "backup.sh", "root x", "cd /x",
+          "test -x y", "A=1 x", "Europe/Amsterdam q", "UTC q", "mon#1 q", "q body "})
+        CHECK_MESSAGE(warning_count(doubtful) == 1, doubtful);
+    for (const std::string plain :
+         {"q /bin/x >y", "'/x'", "team/reports", "test", "japan", "mail", "SQL", "q "})
+        CHECK_MESSAGE(warning_count(plain) == 0, plain);
+}
+
 TEST_CASE("a mistake names its line and field") {
     const std::vector<std::pair<std::string, std::string>> mistakes{
         {"60 * * * * q", "minute: '60'"},
@@ -127,7 +162,15 @@ TEST_CASE("a mistake names its line and field") {
         {"@every 1h 30m q", "QUEUE: '30m'"},
         {"0 0 12 * * MON q", "QUEUE: 'MON'"},
         {"@daily 'my q", "the closing '"},
-        {"0 0 L * * q", "day of month: 'L'"},
+        {"0 0 LW * * q", "day of month: 'LW'"},
+        {"0 0 * * L q", "day of week: 'L' is not like"},
+        {"0 0 * * mon#6 q", "day of week: 'mon#6'"},
+        {"0 0 * * mail", "day of week: 'mail'"},
+        {"0 0 12 ? * MON q", "month: '?' is only for days"},
+        {"0 0 12 * * ? q", "QUEUE: '?'"},
+        {"nightly 0 0 * * * q a:b", "'nightly' is neither WHEN nor a name"},
+        {"my job: @daily q", "NAME: 'my job'"},
+        {"02:30 q", "minute: '02:30'"},
         {"CRON_TZ=right/UTC", "unknown time zone"},
         {"@reboot q", "'@reboot' is not"},
         {"MAILTO=ann", "only CRON_TZ"},

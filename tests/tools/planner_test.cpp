@@ -25,6 +25,18 @@ planner started_at(std::int64_t now, std::size_t catch_up = 1) {
     return result;
 }
 
+std::vector<entry> file_of(std::string_view text) {
+    std::vector<std::string> warnings;
+    return parse_crontab(text, "file", {}, warnings);
+}
+
+planner started_with(std::string_view file, std::int64_t now) {
+    planner result(catch_up_max);
+    result.set_entries(file_of(file), second(now), true);
+    result.on_connected(second(now));
+    return result;
+}
+
 /// A history in which `first` has published the run at 110.
 struct shared_history {
     shared_history() { REQUIRE(take_turn(first, 110) == run_times{110}); }
@@ -39,6 +51,17 @@ struct shared_history {
         scheduler.record(last, shared);
         scheduler.commit(last);
         return result;
+    }
+
+    /// Replaces `first`, and takes a turn.
+    run_times restart(std::string_view file, std::int64_t now) {
+        first = started_with(file, now);
+        return take_turn(first, now);
+    }
+
+    run_times reload(std::string_view file, std::int64_t now) {
+        first.set_entries(file_of(file), second(now), false);
+        return take_turn(first, now);
     }
 
     skipped_runs skipped() const { return last.entries.at(0).skipped.value_or(skipped_runs{}); }
@@ -103,6 +126,87 @@ TEST_CASE_FIXTURE(shared_history, "a reload keeps old entries, and starts new on
     CHECK(take_turn(first, 130) == run_times{130, 130});
 }
 
+TEST_CASE_FIXTURE(shared_history, "a name has one run for each time, whatever the body") {
+    CHECK(restart("a: @every 10s q old", 115).empty());
+    planner edited = started_with("a: @every 10s q new", 125);
+    CHECK(take_turn(edited, 125) == run_times{120});
+    CHECK(take_turn(first, 130) == run_times{130});
+    CHECK(take_turn(edited, 140) == run_times{140});
+    CHECK(restart("a: @every 10s q old", 145).empty());
+}
+
+TEST_CASE_FIXTURE(shared_history, "adding or removing a name neither repeats nor misses a run") {
+    CHECK(restart("a: @every 10s q", 125) == run_times{120});
+    CHECK(restart("@every 10s q", 135) == run_times{130});
+    CHECK(reload("a: @every 10s q", 145) == run_times{140});
+    CHECK(reload("@every 10s q", 155) == run_times{150});
+    CHECK(restart("a: @every 10s q", 156).empty());
+    CHECK(restart("a: @every 10s q edited", 165) == run_times{160});
+}
+
+TEST_CASE_FIXTURE(shared_history, "entries that differ only in their names both run") {
+    const std::string_view twins = "a: @every 10s q x\nb: @every 10s q x";
+    CHECK(restart(twins, 115).empty());
+    CHECK(restart("a: @every 10s q x", 125) == run_times{120});
+    CHECK(restart("b: @every 10s q x", 125) == run_times{120});
+    CHECK(restart(twins, 135) == run_times{130, 130});
+}
+
+TEST_CASE_FIXTURE(shared_history, "changing the times starts no catch-up") {
+    CHECK(restart("a: @every 100s q", 115).empty());
+    planner slower = started_with("a: @every 7s q", 190);
+    CHECK(restart("a: @every 7s q", 191).empty());
+    CHECK(take_turn(slower, 192).empty());
+    CHECK(restart("a: @every 7s q", 197) == run_times{196});
+    CHECK(restart("a: @every 100s q", 201).empty());
+    CHECK(reload("a: @every 20s q", 290).empty());
+    CHECK(reload("a: @every 50s q", 300) == run_times{300}); // due by the old times, too
+}
+
+TEST_CASE_FIXTURE(shared_history, "while a deploy changes the times, either version can catch up") {
+    CHECK(restart("a: @every 10s q", 115).empty());
+    planner canary = started_with("a: @every 25s q", 116);
+    CHECK(take_turn(canary, 116).empty());
+    CHECK(take_turn(first, 120) == run_times{120});
+    SUBCASE("old") {
+        CHECK(restart("a: @every 10s q", 131) == run_times{130});
+    }
+    SUBCASE("new") {
+        CHECK(restart("a: @every 25s q", 131) == run_times{125});
+    }
+}
+
+TEST_CASE_FIXTURE(shared_history, "an entry that a reload has removed starts from now") {
+    CHECK(reload("", 115).empty());
+    CHECK_FALSE(first.needs_turn(second(155)));
+    CHECK(restart("@every 10s q", 155).empty());
+    CHECK(reload("", 156).empty());
+    CHECK(restart("a: @every 10s q", 175).empty());
+    CHECK(reload("", 176).empty());
+    CHECK(restart("a: @every 10s q", 195).empty());
+    CHECK(restart("a: @every 10s q", 205) == run_times{200});
+}
+
+TEST_CASE_FIXTURE(shared_history, "an entry that another scheduler still runs is not removed") {
+    planner other = started_at(111);
+    CHECK(take_turn(other, 111).empty());
+    CHECK(reload("", 115).empty());
+    CHECK(take_turn(other, 120) == run_times{120});
+    CHECK(restart("@every 10s q", 135) == run_times{130});
+}
+
+TEST_CASE_FIXTURE(shared_history, "runs are ordered by time and line, one of an entry at a time") {
+    first = started_with("@every 3s q a\n@every 2s q b\n@every 6s q c", 120);
+    take_turn(first, 126);
+    std::string order;
+    for (const auto& batch : last.batches()) {
+        for (const planned_run& run : batch)
+            order += last.entries[run.entry_index].source->body;
+        order += ' ';
+    }
+    CHECK(order == "ba ba bc ");
+}
+
 TEST_CASE_FIXTURE(shared_history, "a clock that is ahead silences nobody, and can be corrected") {
     planner ahead = started_at(5000, catch_up_max);
     CHECK(take_turn(ahead, 5000).back() == 5000);
@@ -135,6 +239,24 @@ TEST_CASE("the offset changes only if the broker's time disproves it") {
     CHECK(offset(130, 130, -32) == -32);
     CHECK(offset(70, 70, 0) == 30);
     CHECK(offset(101, 101, 30) == 0);
+}
+
+TEST_CASE("a step of the clock asks for a reading that starts after it") {
+    const auto steady = [](int count) {
+        return clock_tracker::steady_time{std::chrono::seconds{count}};
+    };
+    clock_tracker tracker;
+    CHECK(tracker.observe(second(100), steady(1)).count() == 0);
+    tracker.on_reading(clock_reading{second(100), second(100), second(100)}, steady(1));
+    CHECK_FALSE(tracker.needs_reading(steady(2)));
+    CHECK(tracker.observe(second(72), steady(3)).count() == -30);
+    tracker.on_reading(clock_reading{second(101), second(101), second(72)}, steady(2));
+    CHECK(tracker.has_stepped());
+    tracker.on_reading(clock_reading{second(72), second(102), second(72)}, steady(3));
+    CHECK(tracker.offset().count() == 30);
+    CHECK(tracker.observe(second(103), steady(4)).count() == 30);
+    CHECK(tracker.on_reading(std::nullopt, steady(4)).count() == -30);
+    CHECK_FALSE(tracker.needs_reading(steady(5)));
 }
 
 TEST_CASE_FIXTURE(shared_history, "the history forgets the oldest of too many other entries") {

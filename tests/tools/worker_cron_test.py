@@ -7,6 +7,7 @@ import pathlib
 import re
 import signal
 import socket
+import struct
 import subprocess
 import time
 
@@ -17,6 +18,13 @@ from admin_support import AdminCase
 from worker_support import PATIENCE_S, until
 
 UNIT = pathlib.Path(__file__).parents[2] / "tools/packaging/taskwire-schedule.service"
+
+
+def with_faketime(**settings):
+    """The program faketime would stay as the parent, and take the signals."""
+    library = subprocess.check_output(["faketime", "now", "printenv", "LD_PRELOAD"], text=True).strip()
+    return {**os.environ, "LD_PRELOAD": library, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            "ASAN_OPTIONS": "verify_asan_link_order=0", **settings}
 
 
 class Schedule(AdminCase):
@@ -45,6 +53,22 @@ class Schedule(AdminCase):
         scheduler = self.schedule("--create")
         self.hear(scheduler, "published")
         self.stop(scheduler)
+
+    def schedule_file(self, text, *options, **more):
+        self.file.write_text(text)
+        return self.launch(self.program("schedule", "--file", self.file, *options), **more)
+
+    def more_queues(self, count):
+        names = [f"{self.queue}-{number}" for number in range(count)]
+        for each in names:
+            self.channel.queue_declare(each, durable=True)
+            self.addCleanup(self.channel.queue_delete, each)
+            self.addCleanup(self.channel.queue_delete, each + ".schedule")
+        return names
+
+    def entry_status(self, *options, expect):
+        out, _ = self.taskwire("schedule", "--status", "--json", "--file", self.file, *options, expect=expect)
+        return [json.loads(line) for line in out.splitlines()]
 
     def ask(self, path):
         with socket.socket(socket.AF_UNIX) as peer:
@@ -124,13 +148,10 @@ class Schedule(AdminCase):
 
     def test_a_wrong_clock_is_no_outage_and_publishes_no_future_run(self):
         self.publish_a_run()
-        # faketime would stay as the parent, and take the signals.
-        library = subprocess.check_output(["faketime", "now", "printenv", "LD_PRELOAD"], text=True).strip()
         for offset, word in (("+1h", "ahead of"), ("-1h", "behind")):
             scheduler = self.launch(
                 self.program("schedule", "--catch-up", "all", "--log-format", "json", "@every 1s", self.queue, "tick"),
-                env={**os.environ, "LD_PRELOAD": library, "FAKETIME": offset, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-                     "ASAN_OPTIONS": "verify_asan_link_order=0"})
+                env=with_faketime(FAKETIME=offset))
             self.hear(scheduler, word + " the broker's")
             run = json.loads(self.hear(scheduler, "@every 1s"))
             self.assertEqual(run["event"], "published")
@@ -156,7 +177,11 @@ class Schedule(AdminCase):
         manager.bind(self.health)
         scheduler = self.launch([self.program("")[0], *words], env={**os.environ, "NOTIFY_SOCKET": self.health})
         until(lambda: b"READY=1" in manager.recv(1000), "the end of the start")
+        check = re.search("^ExecReload=(.*)", UNIT.read_text(), re.M)[1].replace("/etc/taskwire", self.folder.name)
+        shell = {"shell": True, "capture_output": True, "env": {"PATH": os.path.dirname(self.program("")[0])}}
+        self.assertEqual(subprocess.run(check, **shell).returncode, 0)
         self.file.write_text(f"\n0 24 * * * {self.queue}")
+        self.assertEqual(subprocess.run(check, **shell).returncode, 64)
         scheduler.send_signal(signal.SIGHUP)
         self.hear(scheduler, "schedule:2: hour")
         self.hear(scheduler, "(line 2): published")
@@ -184,6 +209,126 @@ class Schedule(AdminCase):
         self.stop(unconnected)
         self.finish(self.schedule("--reconnect", "no"), 69)
 
+    def test_status_follows_an_entry_and_changes_nothing(self):
+        self.declare()
+        text = f"tick: @every 1s {self.queue}\n@yearly {self.queue}"
+        self.file.write_text(text)
+        self.assertEqual([each["state"] for each in self.entry_status(expect=1)], ["unscheduled"] * 2)
+        self.assertFalse(self.exists(self.state))
+        scheduler = self.schedule_file(text)
+        self.hear(scheduler, "published")
+        self.assertRegex(self.taskwire("schedule", "--status", "--name", "tick", "@every 1s", self.queue, "x")[0],
+                         rf"\ntick +@every 1s +{self.queue} +\S+Z +\S+Z +ok\n")
+        self.stop(scheduler)
+        last = [self.take()[1].headers["scheduled-at"] for _ in range(self.count())][-1]
+        until(lambda: time.time() > datetime.datetime.fromisoformat(last).timestamp() + 2, "a missed run")
+        for _ in range(2):
+            found = self.entry_status("--grace", "0", expect=1)
+            self.assertEqual([(each["name"], each["last_run"], each["state"]) for each in found],
+                             [("tick", last, "overdue"), (None, None, "ok")])
+        self.assertEqual(self.count(), 0)
+
+    def test_the_metrics_show_the_last_run_and_a_failed_reload(self):
+        text = f"tick: @every 1s {self.queue}"
+        started_at = time.time()
+        scheduler = self.schedule_file(text, "--create", "--health", self.health)
+        self.hear(scheduler, "published")
+        for content, answer, failed in (("@never", "old entries", 1), (text, "reloaded", 0)):
+            self.file.write_text(content)
+            scheduler.send_signal(signal.SIGHUP)
+            self.hear(scheduler, answer)
+            metrics = self.ask("/metrics")
+            self.assertIn(f"\ntaskwire_schedule_reload_failed {failed}\n", metrics)
+            last = re.search(rf'last_run_timestamp_seconds{{queue="{self.queue}",entry="tick"}} (\d+)', metrics)[1]
+            self.assertTrue(started_at < int(last) <= time.time())
+
+    def test_removing_the_last_entry_of_a_queue_is_recorded(self):
+        scheduler = self.schedule_file(f"@every 1s {self.queue}", "--create")
+        self.hear(scheduler, "published")
+        self.file.write_text("")
+        scheduler.send_signal(signal.SIGHUP)
+        status = self.program("schedule", "--status", "@every 1s", self.queue)
+        until(lambda: b"unscheduled" in subprocess.run(status, capture_output=True).stdout, "the removal")
+
+    def test_a_stale_run_expires(self):
+        self.hear(self.schedule("--create", "--ttl", "10ms"), "published")
+        until(lambda: self.count(self.failed), "an expired run")
+        self.assertEqual(self.take(self.failed)[1].headers["x-death"][0]["original-expiration"], "10")
+
+    def test_missing_and_held_queues_do_not_stop_the_others(self):
+        self.declare()
+        held = self.more_queues(2)
+        text = "".join(f"@every 1s {each}\n" for each in (self.queue + "-missing", *held, self.queue))
+        scheduler = self.schedule_file(text)
+        self.hear(scheduler, "does not exist")
+        until(lambda: all(map(self.count, held)), "runs")
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as holder:
+            for each in held:
+                next(holder.channel().consume(each + ".schedule"))
+            before = self.count()
+            until(lambda: self.count() > before + 3, "further runs", 25)
+
+    def test_four_channels_and_one_connection_serve_many_queues(self):
+        queues = self.more_queues(6)
+        self.broker = self.add_user('<<"max-channels">> => 4, <<"max-connections">> => 1', ".*")
+        self.schedule_file("".join(f"@every 1s {each}\n" for each in queues), "-q")
+        until(lambda: min(map(self.count, queues)) >= 2, "runs in each queue")
+
+    def test_too_few_channels_end_the_start(self):
+        self.declare()
+        self.broker += "?channel_max=1"
+        self.assertIn("channel_max", self.finish(self.schedule(), 69)[1])
+        self.broker = self.add_user('<<"max-channels">> => 0', ".*").partition("?")[0]
+        self.assertIn("max-channels", self.finish(self.schedule(), 69)[1])
+
+    def test_schedulers_can_create_the_state_together(self):
+        queues = self.more_queues(6)
+        self.file.write_text("".join(f"@every 1s {each}\n" for each in queues))
+        schedulers = [self.launch(self.program("schedule", "--file", self.file)) for _ in range(3)]
+        until(lambda: all(map(self.count, queues)), "runs")
+        for each in schedulers:
+            each.terminate()
+            self.assertNotIn(b"connection lost", each.communicate(timeout=PATIENCE_S)[1])
+
+    def test_runs_continue_under_an_at_least_once_policy(self):
+        self.set_policy(self.state, {"dead-letter-strategy": "at-least-once", "overflow": "reject-publish"})
+        self.publish_a_run()
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as connection:
+            channel = connection.channel()
+            for _ in range(40):  # RabbitMQ 3.10 returns only 32 dead letters
+                channel.basic_publish("", self.state, b"", pika.BasicProperties(type="taskwire.schedule.marker"))
+            markers = (method for method, _, body in channel.consume(self.state) if not body)
+            for _ in range(40):
+                channel.basic_reject(next(markers).delivery_tag, requeue=False)
+        self.publish_a_run()
+
+    def test_a_clock_that_steps_back_skips_nothing(self):
+        offset, new_offset = self.file.with_name("offset"), self.file.with_name("new")
+        offset.write_text("+0")
+        scheduler = self.schedule_file(f"@every 1s {self.queue}", "--create", "--catch-up", "none",
+                                       env=with_faketime(FAKETIME_TIMESTAMP_FILE=str(offset), FAKETIME_NO_CACHE="1"))
+        self.hear(scheduler, "published")
+        new_offset.write_text("-30")
+        new_offset.replace(offset)
+        self.hear(scheduler, "behind the broker's")
+        for _ in range(2):
+            self.assertIn("published", self.hear(scheduler, "@every 1s"))
+
+    def test_a_reload_reads_the_rules_of_the_zone_again(self):
+        def install_zone(hours):
+            """Source: RFC 8536."""
+            new = self.file.with_name("new")
+            new.write_bytes(struct.pack(">20s6IiBB4s", b"TZif", 0, 0, 0, 0, 1, 4, hours * 3600, 0, 0, b"TST"))
+            new.replace(self.file.with_name("City"))
+
+        install_zone(1)
+        scheduler = self.schedule_file(f"0 12 * * * {self.queue}", "--create", "--tz", "City",
+                                       env={**os.environ, "TZDIR": self.folder.name})
+        self.assertIn("T11:00:00Z", self.hear(scheduler, "the next run"))
+        install_zone(2)
+        scheduler.send_signal(signal.SIGHUP)
+        self.assertIn("T10:00:00Z", self.hear(scheduler, "the next run"))
+
     def test_a_mistyped_queue_creates_nothing(self):
         self.assertIn("--create", self.finish(self.schedule(), 78)[1])
         self.assertFalse(self.exists(self.queue) or self.exists(self.state))
@@ -204,6 +349,13 @@ class Schedule(AdminCase):
             self.assertIn("schedulers", self.taskwire("delete", "--yes", self.queue, expect=75)[1])
             self.taskwire("delete", "--yes", "--schedules", self.queue)
             self.assertFalse(self.exists(self.state))
+
+    def test_a_quartz_expression_is_not_misread_in_silence(self):
+        self.file.write_text("0 3 ? * 6L q")
+        for entries in (["--file", self.file], ["0 3 ? * 2-6"]):
+            self.assertIn("Quartz", self.taskwire("schedule", "--next", "1", *entries)[1])
+        self.assertEqual("", self.taskwire("schedule", "--next", "1", "0 3 ? * mon#1")[1])
+        self.assertIn("no offset", self.taskwire("schedule", "--next", "1", "0 3 L-1 * ?", expect=64)[1])
 
     def test_next_merges_the_entries_of_a_file(self):
         self.file.write_text("@daily a\nCRON_TZ=America/St_Johns\n@daily b body")

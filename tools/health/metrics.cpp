@@ -7,15 +7,18 @@
 
 namespace taskwire::tools::health {
 
-/// A queue's name has no control characters.
-void metrics::add_queue(const std::string& name) {
-    std::string label = "queue=\"";
-    for (const char each : name) {
+std::string format_label(const std::string& name, const std::string& value) {
+    std::string label = name + "=\"";
+    for (const char each : value) {
         if (each == '"' || each == '\\')
             label += '\\';
         label += each;
     }
-    queues_.push_back({label + '"'});
+    return label + '"';
+}
+
+void metrics::add_queue(const std::string& name) {
+    queues_.push_back({format_label("queue", name)});
 }
 
 void metrics::on_event(const scheduling::task_event& what) {

@@ -13,6 +13,9 @@
 
 namespace taskwire::tools::health {
 
+/// `name="value"`, for a value without control characters.
+std::string format_label(const std::string& name, const std::string& value);
+
 /// A worker at one moment.
 struct gauges {
     std::size_t running = 0;

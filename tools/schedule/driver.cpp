@@ -1,5 +1,6 @@
 #include <schedule/driver.hpp>
 
+#include <broker/errors.hpp>
 #include <broker/policy.hpp>
 #include <cli/usage_error.hpp>
 #include <io/escalate.hpp>
@@ -21,16 +22,16 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t turn_count_max = 16; // each has two channels
+constexpr std::size_t turn_count_max = 2;
+/// A queue whose turn does not come this soon waits for it among those that have failed.
+constexpr std::chrono::seconds first_wait_max{2};
+/// A turn that takes longer waits for a queue without a leader. Ending it would repeat its runs.
+constexpr std::chrono::seconds turn_time_max{45};
 constexpr std::chrono::seconds backoff_max{8};
 constexpr std::chrono::seconds reconnect_pause_max{1}; // runs are missed meanwhile
 constexpr std::chrono::seconds stop_time_max{5};
 
 } // namespace
-
-instant current_time() {
-    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-}
 
 driver::driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
                reporter& log)
@@ -75,6 +76,7 @@ int driver::run() {
 // --- the entries
 
 void driver::load(const std::vector<entry>& entries, bool is_start) {
+    observe_clock();
     const instant now = corrected_time();
     std::map<std::string, std::vector<entry>> by_queue;
     for (const entry& each : entries) {
@@ -97,8 +99,11 @@ void driver::await_reload() {
             log_.info("reloaded " + options_.file);
             for (const std::string& each : warnings)
                 log_.warning(each);
+            zone::forget_rules();
             load(entries, false);
+            has_reload_failed_ = false;
         } catch (const usage_error& mistake) {
+            has_reload_failed_ = true;
             log_.error(mistake.what(), "the old entries keep running; fix the file and reload it");
         }
         await_reload();
@@ -113,6 +118,8 @@ asio::awaitable<void> driver::connect() {
         const std::string text = describe_blocked(is_blocked, reason);
         log_.warning(text);
         alarm_ = is_blocked ? text : "";
+        for (auto& [queue, work] : lanes_)
+            work.active_since = clock::now(); // an alarm does not count towards turn_time_max
     });
     client_options settings;
     settings.recovery.reconnect_for =
@@ -140,36 +147,65 @@ void driver::on_connection_event(const any_client_event& event) {
     watch_.on_event(event);
     if (std::holds_alternative<client_event::recovered>(event))
         on_connected();
-    if (std::holds_alternative<client_event::lost>(event)) {
+    if (const auto* waiting = std::get_if<client_event::waiting>(&event))
+        check_channel_limit(to_error(waiting->why));
+    if (const auto* lost = std::get_if<client_event::lost>(&event)) {
         alarm_.clear();
         for (auto& [queue, work] : lanes_)
             if (work.active)
                 work.active->revoke();
+        check_channel_limit(to_error(lost->why));
     }
 }
 
 void driver::on_connected() {
+    observe_clock();
+    clock_.on_connected();
     for (auto& [queue, work] : lanes_)
         work.runs.on_connected(corrected_time());
     advance();
 }
 
+void driver::check_channel_limit(const error& fault) {
+    const bool is_limit = is_channel_limit(fault) || fault.code() == errc::channels_exhausted;
+    if (is_limit && !pool_.make_room(fault) && !has_had_turn_)
+        fail(advise(fault, make_advice_context(log_.tool(), to_, {})));
+}
+
 // --- the clock
 
-void driver::correct_clock(const clock_reading& reading) {
-    const std::chrono::seconds change = clock_offset(reading, clock_offset_) - clock_offset_;
+void driver::observe_clock() {
+    const std::chrono::seconds step =
+        clock_.observe(std::chrono::system_clock::now(), clock::now());
+    if (step != 0s)
+        for (auto& [queue, work] : lanes_)
+            work.runs.on_clock_corrected(step);
+}
+
+asio::awaitable<void> driver::correct_clock(turn& active) {
+    const clock::time_point asked_at = clock::now();
+    const std::optional<clock_reading> reading = co_await active.read_clock();
+    if (!reading)
+        log_.warning_once(
+            "no clock", fmt::format("cannot read the broker's clock, because queue '{}' does not "
+                                    "return its dead letters; keep this machine's clock right. If "
+                                    "an at-least-once policy applies, exempt the queue: {}",
+                                    active.state_queue(),
+                                    safe_policy(active.state_queue(),
+                                                make_advice_context(log_.tool(), to_, {}).vhost)));
+    observe_clock();
+    const std::chrono::seconds change = clock_.on_reading(reading, asked_at);
     if (change == 0s)
-        return;
-    clock_offset_ += change;
+        co_return;
     for (auto& [queue, work] : lanes_)
         work.runs.on_clock_corrected(change);
-    if (clock_offset_ == 0s)
+    if (clock_.offset() == 0s)
         log_.info("this machine's clock agrees with the broker's again");
     else
         log_.important_warning(fmt::format("this machine's clock is {} {} the broker's; following "
                                            "the broker's time until you synchronise them",
-                                           format_duration(std::chrono::abs(clock_offset_)),
-                                           clock_offset_ < 0s ? "ahead of" : "behind"));
+                                           format_duration(std::chrono::abs(clock_.offset())),
+                                           clock_.offset() < 0s ? "ahead of" : "behind"));
 }
 
 // --- turns
@@ -178,8 +214,12 @@ void driver::correct_clock(const clock_reading& reading) {
 void driver::advance() {
     if (is_closed_)
         return;
-    std::erase_if(lanes_, [](const auto& each) {
-        return each.second.runs.is_empty() && !each.second.active;
+    observe_clock();
+    // A queue without entries gets one turn, to note their removal.
+    std::erase_if(lanes_, [now = corrected_time()](const auto& each) {
+        const lane& work = each.second;
+        return work.runs.is_empty() && !work.active &&
+               (work.backoff > 0s || !work.runs.needs_turn(now));
     });
     const auto into_second = std::chrono::system_clock::now().time_since_epoch() % 1s;
     timer_.ring_by(clock::now() + std::min<clock::duration>(1s - into_second, manager_.interval()),
@@ -188,8 +228,9 @@ void driver::advance() {
     const std::string problem = obstacle();
     if (phase_ == health::service_phase::starting && problem != "starting")
         phase_ = health::service_phase::ready; // an outage must not delay the boot
+    const char* const ready = has_reload_failed_ ? "ready, but the last reload failed" : "ready";
     if (manager_)
-        manager_.report(phase_, problem.empty() ? "ready" : printable(problem), false);
+        manager_.report(phase_, problem.empty() ? ready : printable(problem), false);
 
     if (stop_deadline_)
         close();
@@ -197,18 +238,29 @@ void driver::advance() {
         start_turns();
 }
 
+/// Queues that have failed take one turn at a time, which leaves the other to healthy queues.
 void driver::start_turns() {
     const instant now = corrected_time();
+    std::size_t count = 0;
+    bool is_retrying = false;
     std::multimap<clock::time_point, std::string> waiting; // the longest wait comes first
-    for (const auto& [queue, work] : lanes_)
-        if (!work.active && work.not_before <= clock::now() && work.runs.needs_turn(now))
+    for (const auto& [queue, work] : lanes_) {
+        if (work.active && clock::now() < work.active_since + turn_time_max) {
+            ++count;
+            is_retrying = is_retrying || work.backoff > 0s;
+        }
+        if (!work.active && work.not_before <= clock::now() &&
+            (work.runs.needs_turn(now) || clock_.has_stepped()))
             waiting.emplace(work.not_before, queue);
+    }
+    const std::size_t count_max = publisher_ && !pool_.is_short_of_channels() ? turn_count_max : 1;
     for (const auto& [since, queue] : waiting) {
-        if (turn_count_ == turn_count_max)
-            break;
-        ++turn_count_;
         lane& work = lanes_.at(queue);
-        work.active = std::make_unique<turn>(broker_, queue);
+        if (count >= count_max || (work.backoff > 0s && std::exchange(is_retrying, true)))
+            continue;
+        ++count;
+        work.active = std::make_unique<turn>(broker_, publisher_, queue);
+        work.active_since = clock::now();
         asio::co_spawn(strand_, run_turn(queue, work), escalate);
     }
 }
@@ -223,7 +275,9 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
         problem = {mistake.what(), {}, exit_code::configuration};
     } catch (const error& why) {
         problem = advise(why, make_advice_context(log_.tool(), to_, schedule_queue_of(queue)));
+        check_channel_limit(why);
     }
+    co_await work.active->close();
     work.not_before = clock::now();
     if (!problem) {
         work.is_starting = false;
@@ -234,29 +288,38 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
         on_turn_failed(work, *problem);
     }
     work.active.reset();
-    --turn_count_;
     timer_.ring_by(clock::now(), [this] { advance(); });
 }
 
 asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::string& queue,
                                                                 lane& work) {
-    if (!work.is_prepared)
-        work.is_new = co_await work.active->prepare_queues(options_.shared, log_);
-    work.is_prepared = true;
-    const instant before = current_time();
-    history shared = co_await work.active->acquire();
-    if (stop_deadline_)
+    const bool has_entries = !work.runs.is_empty();
+    if (!work.is_prepared && has_entries) {
+        const bool is_new = co_await work.active->prepare_queues(options_.shared, log_);
+        work.is_new = work.is_new || is_new;
+        if (work.problem.empty()) // or its markers would pile up
+            co_await work.active->await_leader();
+        work.is_prepared = true;
+    }
+    const bool will_retry = work.backoff == 0s && has_entries;
+    const std::chrono::seconds wait_max = will_retry ? first_wait_max : turn_wait_max;
+    history shared = co_await work.active->acquire(wait_max);
+    observe_clock();
+    if (clock_.needs_reading(clock::now()))
+        co_await correct_clock(*work.active);
+    if (stop_deadline_ || clock_.has_stepped())
         co_return std::nullopt;
-    correct_clock({before, work.active->broker_time(), current_time()});
     if (shared.revision == 0)
         report_missing_history(queue, work);
     turn_plan plan = work.runs.plan(shared, corrected_time());
-    std::optional<advice> problem = co_await work.active->publish(plan);
+    std::optional<advice> problem = co_await work.active->publish(plan, options_.ttl);
     run_log_.on_published(plan);
     work.runs.record(plan, shared);
+    run_log_.on_recorded(plan, shared);
     co_await work.active->release(shared);
     work.runs.commit(plan);
     work.has_history = true;
+    has_had_turn_ = true;
     co_return problem;
 }
 
@@ -280,8 +343,10 @@ void driver::report_missing_history(const std::string& queue, const lane& work) 
 }
 
 void driver::on_turn_failed(lane& work, const advice& why) {
-    if (work.is_starting &&
-        (why.code == exit_code::configuration || why.code == exit_code::no_permission))
+    work.is_unusable = work.is_starting && (why.code == exit_code::configuration ||
+                                            why.code == exit_code::no_permission);
+    if (!has_had_turn_ &&
+        std::ranges::all_of(lanes_, [](const auto& each) { return each.second.is_unusable; }))
         return fail(why);
     work.is_prepared = false;
     work.not_before += work.backoff;
@@ -352,7 +417,7 @@ health::response driver::respond(const health::request& request) const {
     const std::string problem = obstacle();
     const std::string_view path = request.endpoint();
     if (path == "/metrics")
-        return {200, run_log_.metrics(watch_.is_connected(), problem.empty())};
+        return {200, run_log_.metrics(watch_.is_connected(), problem.empty(), has_reload_failed_)};
     if (path != "/live" && path != "/ready")
         return {404, "not found; use /live, /ready or /metrics\n"};
     if (path == "/ready" && !problem.empty())

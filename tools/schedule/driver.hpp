@@ -15,10 +15,8 @@
 
 namespace taskwire::tools::schedule {
 
-instant current_time();
-
-/// The running scheduler. It takes a turn for each queue whose planner asks for one. A turn that
-/// fails is tried again, and does not hold up the other queues.
+/// The running scheduler. It takes a turn for each queue whose planner asks for one, two at a time.
+/// A turn that fails is tried again, and does not hold up the other queues.
 /// *Lifetimes*: the arguments are borrowed. *Thread safety*: none; everything on the strand.
 class driver {
   public:
@@ -37,13 +35,15 @@ class driver {
 
         planner runs;
         std::unique_ptr<turn> active;
+        clock::time_point active_since = {};
         clock::time_point not_before = {};
         std::chrono::seconds backoff{0};
         std::string problem;      // of the last turn
         bool is_prepared = false; // its queues are known to exist
         bool has_history = false; // this scheduler has stored one
         bool is_new = false;      // this scheduler has created its state queue
-        bool is_starting = false; // a mistake in the set-up still ends the program
+        bool is_starting = false; // it has had no turn since the program started
+        bool is_unusable = false; // its last turn found a mistake in the set-up
     };
 
     void load(const std::vector<entry>& entries, bool is_start);
@@ -52,9 +52,11 @@ class driver {
     asio::awaitable<void> connect();
     void on_connection_event(const any_client_event& event);
     void on_connected();
+    void check_channel_limit(const error& fault);
 
-    instant corrected_time() const { return current_time() + clock_offset_; }
-    void correct_clock(const clock_reading& reading);
+    instant corrected_time() const { return current_time() + clock_.offset(); }
+    void observe_clock();
+    asio::awaitable<void> correct_clock(turn& active);
 
     void advance();
     void start_turns();
@@ -80,9 +82,9 @@ class driver {
     connection_watch watch_;
     run_log run_log_;
     client broker_;
+    publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
-    std::size_t turn_count_ = 0;
-    std::chrono::seconds clock_offset_{0};
+    clock_tracker clock_;
     std::string alarm_; // why the broker blocks publishers; "" if it does not
     alarm_clock timer_;
     end_signals stop_signals_;
@@ -91,6 +93,8 @@ class driver {
     health::service_manager manager_;
     health::service_phase phase_ = health::service_phase::starting;
     std::optional<clock::time_point> stop_deadline_;
+    bool has_had_turn_ = false; // until then, a mistake in the set-up can end the program
+    bool has_reload_failed_ = false;
     bool is_closed_ = false;
     exit_code status_ = exit_code::ok;
 };

@@ -18,7 +18,7 @@ struct published_range {
 /// scheduler that skips runs, or whose clock is ahead, does not make the others skip them.
 struct history {
     std::uint64_t revision = 0; // of several stored histories, the highest counts
-    /// By entry::key. Each entry has at least one range; the last one was written last.
+    /// By the keys of entry_history. Each has at least one range; the last one was written last.
     std::map<std::string, std::vector<published_range>> ranges;
 
     /// The stored form, which docs/task-format.md describes.

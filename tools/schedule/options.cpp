@@ -2,8 +2,11 @@
 
 #include <cli/takes.hpp>
 #include <cli/text_file.hpp>
+#include <input/task_times.hpp>
 #include <schedule/planner.hpp>
 #include <units/time_point.hpp>
+
+#include <algorithm>
 
 namespace taskwire::tools::schedule {
 
@@ -19,37 +22,47 @@ command_help help_text() {
     return {
         .summary = "publish tasks on a cron schedule, from any number of machines",
         .usage = {"[OPTIONS] WHEN QUEUE [BODY]", "[OPTIONS] --file FILE"},
-        .examples = {{"taskwire schedule '*/5 * * * *' reports refresh", "every five minutes"},
+        .examples = {{"taskwire schedule --name sales '0 * * * *' reports", "every hour"},
                      {"taskwire schedule --file /etc/taskwire/schedule", "one entry per line"},
-                     {"taskwire schedule --next 3 '30 2 * * mon-fri'", "print the next runs"}},
+                     {"taskwire schedule --next 3 '30 2 * * mon-fri'", "print the next runs"},
+                     {"taskwire schedule --status --file schedule", "is any run overdue?"}},
         .description =
             {"WHEN is a cron expression in quotes (minute, hour, day of month, month, day of "
              "week), @hourly, @daily, @weekly, @monthly, @yearly, or '@every TIME' in whole "
-             "seconds.",
+             "seconds. The day of month can be L (the last), and the day of week mon#1 (the first "
+             "Monday) or friL (the last Friday).",
              "Start the same command on several machines. The schedulers take turns through the "
              "queue QUEUE.schedule, so each run is published once. A crash can repeat a run, with "
              "the same task id. The worker's command gets the time in $TASK_SCHEDULED_AT."},
-        .common_options = {"--file", "--tz", "--catch-up", "--next", "--create", "--url"},
-        .statuses = {{"0", "Stopped by a signal, or --next has printed the runs."},
+        .common_options = {"--file", "--name", "--tz", "--catch-up", "--next", "--status",
+                           "--create", "--url"},
+        .statuses = {{"0", "Stopped by a signal, or --next or --status has succeeded."},
+                     {"1", "With --status, an entry is overdue or unscheduled."},
                      {"64", "The command line, the configuration or the schedule is invalid."},
                      {"66", "The file cannot be read."},
                      {"69", "The broker is unreachable, and --reconnect has expired."},
                      {"75", "Stopped before the broker confirmed a run, which may be repeated."},
                      {"77", "The broker refused the login, or a permission at start-up."},
-                     {"78", "A queue or the address of --health is unusable at start-up."}}};
+                     {"78", "Every queue, or the address of --health, is unusable at start-up."}}};
 }
 
 option_group entry_options(schedule_options& out, time_options& times) {
     return {
         "Schedule",
-        {{"-f,--file", takes::text("FILE", out.file), "Read lines of WHEN QUEUE [BODY] from FILE",
+        {{"-f,--file", takes::text("FILE", out.file), "Read lines of [NAME:] WHEN QUEUE [BODY]",
           "A line CRON_TZ=ZONE sets the time zone of the lines below. SIGHUP reloads the file."},
+         {"--name", takes::text("NAME", out.name), "Identify the entry by NAME within its queue",
+          "Its times and body can then change in a deploy without repeating a run. Only the "
+          "command line sets this option."},
          {"--tz", takes::text("ZONE", times.zone_name), "Time zone, such as Europe/Berlin"},
          {"--catch-up",
           takes::one_of("last|all|none", out.catch_up,
                         {{"last", 1}, {"all", catch_up_max}, {"none", 0}}),
           "Missed runs to publish after an outage",
           "The limit of all is the latest 1000 runs of each entry."},
+         {"--ttl", takes::time(out.ttl, parse_ttl),
+          "Expire a run that has waited in the queue for TIME",
+          "The broker drops or dead-letters it."},
          {"--next", takes::number(out.next_count, {1, 1'000'000}), "Print the next N runs and exit",
           "This needs neither a broker nor a QUEUE."},
          {"--from", takes::text("DATE", times.from), "With --next, print the runs after DATE",
@@ -60,7 +73,13 @@ option_group entry_options(schedule_options& out, time_options& times) {
 option_group monitoring_options(schedule_options& out) {
     return {
         "Monitoring",
-        {{"--log-format", takes::either("FORM", out.logs_json, {{"text", false}, {"json", true}}),
+        {{"--status", takes::nothing(out.shows_status),
+          "Print each entry's last and next run and exit",
+          "Give it the same entries and --tz as the schedulers."},
+         {"--json", takes::nothing(out.prints_json),
+          "With --status, print one JSON object per entry"},
+         {"--grace", takes::time(out.grace), "With --status, how late a run may be"},
+         {"--log-format", takes::either("FORM", out.logs_json, {{"text", false}, {"json", true}}),
           "Format of the log on stderr", "FORM is text, or json for one object per line."},
          {"--health", takes::parsed("ADDRESS", out.health_address, health::parse_address),
           "Serve /live, /ready and /metrics over HTTP",
@@ -72,14 +91,15 @@ command_table table_of(schedule_options& out, time_options& times) {
                         .help = help_text(),
                         .groups = {entry_options(out, times), monitoring_options(out)},
                         .section = "schedule",
-                        .operands = "a QUEUE or BODY"};
+                        .operands = "a QUEUE or BODY",
+                        .homonym = "--name"};
     add_shared_options(table, out.shared, {.reconnect = reconnect_choice{}});
     for (option_group& group : table.groups)
         std::erase_if(group.options, [](const option& row) { return row.names == "--bind"; });
     return table;
 }
 
-entry parse_operands(std::vector<std::string> words, const schedule_options& options) {
+entry parse_operands(std::vector<std::string> words, schedule_options& options) {
     if (words.empty())
         throw usage_error("give WHEN and QUEUE, or --file");
     refuse_url(words[0]);
@@ -88,9 +108,12 @@ entry parse_operands(std::vector<std::string> words, const schedule_options& opt
                           "'@every 30s' QUEUE");
     if (words[0].find("TZ=") != std::string::npos)
         throw usage_error("WHEN cannot set a time zone; use --tz");
+    if (words[0].find(": ") != std::string::npos)
+        throw usage_error("WHEN cannot name the entry; use --name");
     const bool has_queue = words.size() > 1;
     words.resize(3);
-    entry result = parse_entry(words[0], options.local, words[1], words[2]);
+    entry result = parse_entry(words[0], options.local, words[1], words[2], options.name);
+    warn_of_quartz(result, options.shared.warnings);
     if (has_queue)
         check_scheduled_queue(result.queue);
     else if (!options.next_count)
@@ -108,6 +131,14 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
     if (line.answer)
         return line.answer;
     check(out.shared);
+    if (out.shows_status && out.next_count)
+        throw usage_error("give either --status or --next");
+    // $TASKWIRE_JSON may be meant for other subcommands.
+    if (out.prints_json && !out.shows_status && std::ranges::count(arguments, "--json") > 0)
+        throw usage_error("--json needs --status; for the log, use --log-format json");
+    if (!out.name.empty() && !out.file.empty())
+        throw usage_error(
+            "--name cannot be combined with --file; start the entry's line with NAME:");
     out.local = zone::named(times.zone_name);
     out.local.select();
     if (!times.from.empty()) {

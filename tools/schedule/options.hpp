@@ -10,12 +10,17 @@ struct schedule_options {
     shared_options shared;
     std::vector<entry> entries;
     std::string file; // "" if the entry is on the command line
+    std::string name; // of that entry
     zone local;
     std::size_t catch_up = 1; // how many missed runs of an entry are published
+    std::optional<std::chrono::milliseconds> ttl;
     std::optional<std::uint64_t> next_count;
     std::optional<instant> from;
     std::optional<health::address> health_address;
     bool logs_json = false;
+    bool shows_status = false;
+    bool prints_json = false;
+    std::chrono::milliseconds grace = std::chrono::minutes{1};
 };
 
 /// Returns the text to print instead of running, for --help and --version.

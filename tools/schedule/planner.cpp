@@ -1,7 +1,9 @@
 #include <schedule/planner.hpp>
 
 #include <algorithm>
+#include <set>
 #include <span>
+#include <utility>
 
 namespace taskwire::tools::schedule {
 
@@ -9,46 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// These bound the history. Only a gap or another clock adds a range to an entry.
-constexpr std::size_t range_count_max = 8;
+/// This bounds the history.
 constexpr std::size_t foreign_entry_count_max = 5000;
-
-bool is_credible(const published_range& range, instant now) {
-    return range.until <= now + clock_skew_max;
-}
-
-bool is_published(std::span<const published_range> ranges, instant run, instant now) {
-    return std::ranges::any_of(ranges, [&](const published_range& each) {
-        return is_credible(each, now) && each.after < run && run <= each.until;
-    });
-}
-
-/// The latest end of the ranges that had started by `time`.
-std::optional<instant> end_of_history(std::span<const published_range> ranges, instant time,
-                                      instant now) {
-    std::optional<instant> end;
-    for (const published_range& each : ranges)
-        if (is_credible(each, now) && each.after <= time)
-            end = std::max(end.value_or(each.until), each.until);
-    return end;
-}
-
-void add_range(std::vector<published_range>& ranges, published_range range) {
-    if (ranges.size() >= range_count_max)
-        ranges.erase(ranges.begin());
-    ranges.push_back(range);
-}
-
-void add_run(std::vector<published_range>& ranges, const recurrence& when, instant run) {
-    published_range range{run - 1s, run};
-    const auto previous = std::ranges::find_if(
-        ranges, [&](const published_range& each) { return when.next(each.until) == run; });
-    if (previous != ranges.end()) {
-        range.after = previous->after;
-        ranges.erase(previous);
-    }
-    add_range(ranges, range);
-}
 
 /// The number of runs in (after, until], but at most `limit` + 1.
 std::size_t count_runs(const recurrence& when, instant after, instant until, std::size_t limit) {
@@ -73,50 +37,94 @@ instant skip_all_but(std::size_t kept, const recurrence& when, instant after, in
 
 } // namespace
 
-void planner::set_entries(const std::vector<entry>& entries, instant now, bool may_resume) {
-    std::map<std::string, cursor> cursors;
-    for (const entry& each : entries) {
-        const auto known = cursors_.find(each.key);
-        cursor place = known != cursors_.end() ? known->second : cursor{{}, now, may_resume};
-        place.source = std::make_shared<const entry>(each);
-        cursors.emplace(each.key, std::move(place));
+std::vector<std::vector<planned_run>> turn_plan::batches() const {
+    std::multimap<std::pair<instant, std::size_t>, planned_run> ordered;
+    for (std::size_t index = 0; index < entries.size(); ++index)
+        for (const instant time : entries[index].runs)
+            ordered.emplace(std::pair(time, entries[index].source->line), planned_run{time, index});
+    std::vector<std::vector<planned_run>> result;
+    std::vector<std::size_t> last_batch(entries.size()); // of each entry, counted from 1
+    for (const auto& [order, run] : ordered) {
+        if (last_batch[run.entry_index] == result.size())
+            result.emplace_back();
+        result.back().push_back(run);
+        last_batch[run.entry_index] = result.size();
     }
-    cursors_ = std::move(cursors);
+    return result;
+}
+
+void planner::set_entries(const std::vector<entry>& entries, instant now, bool may_resume) {
+    std::map<std::string, cursor> previous = std::exchange(cursors_, {});
+    for (const entry& each : entries)
+        if (const auto known = previous.extract(each.key))
+            cursors_.emplace(each.key, carry_over(known.mapped(), each, now));
+    for (const entry& each : entries) {
+        if (cursors_.contains(each.key))
+            continue;
+        const auto known = std::ranges::find_if(previous, [&each](const auto& old) {
+            return old.first == each.unnamed_key || old.second.source->unnamed_key == each.key;
+        });
+        cursors_.emplace(each.key,
+                         known != previous.end()
+                             ? carry_over(previous.extract(known).mapped(), each, now)
+                             : cursor{std::make_shared<const entry>(each), now, may_resume});
+    }
+    for (const auto& [key, place] : previous)
+        removed_.push_back(place.source);
+}
+
+planner::cursor planner::carry_over(cursor place, const entry& edited, instant now) {
+    if (edited.times_hash != place.source->times_hash) {
+        // New times start from now, unless they share a run that is still to be published.
+        const instant owed = place.source->when.next(place.done_until);
+        const bool is_shared = owed <= now && edited.when.next(owed - 1s) == owed;
+        place.done_until = is_shared ? owed - 1s : now;
+        place.may_resume = false;
+    }
+    if (edited.key != place.source->key || edited.unnamed_key != place.source->unnamed_key)
+        place.is_in_history = false;
+    place.source = std::make_shared<const entry>(edited);
+    place.due_at = edited.when.next(place.done_until); // the zone's rules may have changed
+    return place;
 }
 
 void planner::on_clock_corrected(std::chrono::seconds change) {
     connected_at_ += change;
     for (auto& [key, place] : cursors_)
-        if (place.due_at == instant{}) // all others got their time in a turn, which checks it
+        if (!place.has_had_turn)
             place.done_until += change;
 }
 
 bool planner::needs_turn(instant now) const {
-    return std::ranges::any_of(cursors_,
-                               [now](const auto& each) { return each.second.needs_turn(now); });
+    return !removed_.empty() || std::ranges::any_of(cursors_, [now](const auto& each) {
+        return each.second.needs_turn(now);
+    });
 }
 
 turn_plan planner::plan(history& shared, instant now) {
     connected_at_ = std::min(connected_at_, now);
     turn_plan turn{now};
+    turn.removal_count = std::ssize(removed_);
+    for (const auto& each : removed_)
+        entry_history(shared, *each, now).on_removed();
     for (auto& [key, place] : cursors_) {
         if (!place.needs_turn(now))
             continue;
-        std::vector<published_range>& ranges = shared.ranges[key];
-        if (!ranges.empty() && !is_credible(ranges.back(), now))
-            turn.other_clock = ranges.back().until;
-        turn.entries.push_back(plan_entry(place, ranges, now));
+        entry_history past(shared, *place.source, now);
+        turn.other_clock = std::max(turn.other_clock, past.other_clock());
+        turn.entries.push_back(plan_entry(place, past, now));
     }
     return turn;
 }
 
-entry_plan planner::plan_entry(cursor& place, std::vector<published_range>& ranges,
-                               instant now) const {
+entry_plan planner::plan_entry(cursor& place, entry_history& past, instant now) const {
     if (place.has_clock_gone_back(now))
         place = {place.source, now, true};
     const recurrence& when = place.source->when;
     const instant missed_until = std::max({place.done_until, connected_at_, now - lateness_max});
-    const std::optional<instant> end = end_of_history(ranges, missed_until, now);
+    if (!place.is_in_history)
+        past.on_loaded(place.done_until);
+    const std::optional<instant> end = past.end(missed_until);
     const instant from =
         place.may_resume && end ? std::min(*end, place.done_until) : place.done_until;
     const instant start = skip_all_but(catch_up_, when, from, missed_until);
@@ -125,10 +133,11 @@ entry_plan planner::plan_entry(cursor& place, std::vector<published_range>& rang
     const instant handled = std::max(from, end.value_or(from));
     if (const std::size_t count = count_runs(when, handled, start, catch_up_max); count > 0)
         result.skipped = {when.next(handled), start, count};
-    if (!end || when.next(*end) <= start)
-        add_range(ranges, {start, start});
+    past.on_turn(start);
     for (instant run = when.next(start); run <= now; run = when.next(run))
-        if (!is_published(ranges, run, now))
+        if (past.is_published(run))
+            past.add_run(run); // another form of the entry may have published it
+        else
             result.runs.push_back(run);
     return result;
 }
@@ -137,29 +146,35 @@ void planner::record(const turn_plan& turn, history& shared) const {
     ++shared.revision;
     for (const entry_plan& each : turn.entries)
         for (const instant run : std::span(each.runs).first(each.confirmed))
-            add_run(shared.ranges[each.source->key], each.source->when, run);
+            entry_history(shared, *each.source, turn.now).add_run(run);
     forget_oldest_entries(shared);
 }
 
 /// An entry that this scheduler lacks may be obsolete, or may belong to another scheduler.
 void planner::forget_oldest_entries(history& shared) const {
+    std::set<std::string> own;
+    for (const auto& [key, place] : cursors_)
+        own.insert({key, place.source->unnamed_key});
     std::multimap<instant, std::string> foreign;
     for (const auto& [key, ranges] : shared.ranges)
-        if (!cursors_.contains(key))
+        if (!own.contains(key.substr(0, key.find('.'))))
             foreign.emplace(ranges.back().until, key);
     for (; foreign.size() > foreign_entry_count_max; foreign.erase(foreign.begin()))
         shared.ranges.erase(foreign.begin()->second);
 }
 
 void planner::commit(const turn_plan& turn) {
+    removed_.erase(removed_.begin(), removed_.begin() + turn.removal_count);
     for (const entry_plan& each : turn.entries) {
         const auto found = cursors_.find(each.source->key);
-        if (found == cursors_.end())
-            continue;
+        if (found == cursors_.end() || found->second.source != each.source)
+            continue; // it was reloaded; the next turn finds these runs in the history
         cursor& place = found->second;
         const bool is_complete = each.confirmed == each.runs.size();
         place.done_until = is_complete ? turn.now : each.runs[each.confirmed] - 1s;
         place.may_resume = false;
+        place.has_had_turn = true;
+        place.is_in_history = true;
         place.due_at = each.source->when.next(place.done_until);
     }
 }

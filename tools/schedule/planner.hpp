@@ -1,7 +1,6 @@
 #pragma once
 
-#include <schedule/crontab.hpp>
-#include <schedule/history.hpp>
+#include <schedule/entry_history.hpp>
 
 #include <memory>
 
@@ -11,8 +10,6 @@ namespace taskwire::tools::schedule {
 inline constexpr std::size_t catch_up_max = 1000;
 /// A run that is later than this counts as missed. The broker drops a frozen scheduler sooner.
 inline constexpr std::chrono::minutes lateness_max{5};
-/// A range that ends further in the future was written by another clock, and is ignored.
-inline constexpr std::chrono::minutes clock_skew_max{1};
 
 struct skipped_runs {
     instant first;
@@ -25,14 +22,24 @@ struct entry_plan {
     std::shared_ptr<const entry> source;
     std::vector<instant> runs = {}; // to publish, oldest first
     std::optional<skipped_runs> skipped = {};
-    /// The caller sets this to the number of runs before the first one that was not confirmed.
+    /// The caller counts the confirmed runs here. It publishes none after one that has failed.
     std::size_t confirmed = 0;
+};
+
+struct planned_run {
+    instant time;
+    std::size_t entry_index = 0; // in turn_plan::entries
 };
 
 struct turn_plan {
     instant now;
     std::vector<entry_plan> entries = {};
     std::optional<instant> other_clock = {}; // the end of a range that is too far in the future
+    std::ptrdiff_t removal_count = 0;
+
+    /// All runs, in the order of their times and then of their lines. A batch has at most one run
+    /// of an entry, so stopping after a batch with a refusal leaves no gap in any entry's history.
+    std::vector<std::vector<planned_run>> batches() const;
 };
 
 /// Decides which runs of one queue's entries this scheduler publishes: every run that is due and
@@ -45,8 +52,8 @@ class planner {
   public:
     explicit planner(std::size_t catch_up) : catch_up_(catch_up) {}
 
-    /// Entries that stay keep their place. New ones start from `now`, or if they `may_resume`, from
-    /// where the history ends. It may be called during a turn.
+    /// Entries that stay keep their place, also if they gain or lose a name. New ones start from
+    /// `now`, or if they `may_resume`, from where the history ends. It may be called during a turn.
     void set_entries(const std::vector<entry>& entries, instant now, bool may_resume);
     void on_connected(instant now) { connected_at_ = now; }
     /// The times that set_entries() and on_connected() got need `change` added.
@@ -55,7 +62,7 @@ class planner {
     bool is_empty() const { return cursors_.empty(); }
     bool needs_turn(instant now) const;
 
-    /// Also marks in `shared` where new entries start.
+    /// Also notes in `shared` where new entries start, and which ones were removed.
     turn_plan plan(history& shared, instant now);
     /// Adds the confirmed runs to `shared`.
     void record(const turn_plan& turn, history& shared) const;
@@ -66,18 +73,24 @@ class planner {
         std::shared_ptr<const entry> source;
         instant done_until;
         bool may_resume = false;
-        instant due_at = {}; // a new entry needs a turn at once
+        bool has_had_turn = false;  // which checks the clock
+        bool is_in_history = false; // in its present form
+        instant due_at = {};
 
         bool has_clock_gone_back(instant now) const { return done_until > now + clock_skew_max; }
-        bool needs_turn(instant now) const { return due_at <= now || has_clock_gone_back(now); }
+        bool needs_turn(instant now) const {
+            return !is_in_history || due_at <= now || has_clock_gone_back(now);
+        }
     };
 
-    entry_plan plan_entry(cursor& place, std::vector<published_range>& ranges, instant now) const;
+    static cursor carry_over(cursor place, const entry& edited, instant now);
+    entry_plan plan_entry(cursor& place, entry_history& past, instant now) const;
     void forget_oldest_entries(history& shared) const;
 
     std::size_t catch_up_;
     instant connected_at_ = {};
-    std::map<std::string, cursor> cursors_; // by entry::key
+    std::map<std::string, cursor> cursors_;             // by entry::key
+    std::vector<std::shared_ptr<const entry>> removed_; // until the history has noted that
 };
 
 } // namespace taskwire::tools::schedule

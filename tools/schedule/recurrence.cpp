@@ -15,8 +15,17 @@ constexpr std::chrono::years calendar_cycle{41};
 
 bool matches_day(const cron_pattern& pattern, std::chrono::sys_days day) {
     const std::chrono::year_month_day date{day};
-    const bool by_date = pattern.days[unsigned{date.day()}];
-    const bool by_weekday = pattern.weekdays[std::chrono::weekday{day}.c_encoding()];
+    const unsigned number{date.day()};
+    const unsigned days_left =
+        unsigned{(date.year() / date.month() / std::chrono::last).day()} - number;
+    const unsigned weekday = std::chrono::weekday{day}.c_encoding();
+    const auto in_week = [&](std::size_t week) {
+        return pattern.weekdays[cron_pattern::nth_weekday(week, weekday)];
+    };
+    const bool by_date =
+        pattern.days[number] || (days_left == 0 && pattern.days[cron_pattern::last_day]);
+    const bool by_weekday = pattern.weekdays[weekday] || in_week((number + 6) / 7) ||
+                            (days_left < 7 && in_week(cron_pattern::last_week));
     return pattern.months[unsigned{date.month()}] &&
            (pattern.takes_either_day ? by_date || by_weekday : by_date && by_weekday);
 }

@@ -11,6 +11,13 @@ namespace taskwire::tools::schedule {
 struct cron_pattern {
     using values = std::bitset<60>;
 
+    static constexpr std::size_t last_day = 0;  // in `days`
+    static constexpr std::size_t last_week = 6; // for nth_weekday()
+    /// The bit in `weekdays` for a month's first to fifth such day, or for its last one.
+    static constexpr std::size_t nth_weekday(std::size_t week, std::size_t weekday) {
+        return 8 * week + weekday;
+    }
+
     values minutes;
     values hours;
     values days;

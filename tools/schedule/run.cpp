@@ -3,6 +3,7 @@
 #include <cli/console.hpp>
 #include <cli/log_record.hpp>
 #include <schedule/driver.hpp>
+#include <schedule/status.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -27,7 +28,8 @@ int print_next_runs(const schedule_options& options, std::uint64_t count) {
     for (; count > 0 && !upcoming.empty() && upcoming.begin()->first < calendar_end; --count) {
         const auto [time, source] = *upcoming.begin();
         std::string line = format_utc(time) + "  " + source->when.local.format(time);
-        for (const std::string& column : {source->queue, source->body})
+        const std::string name = source->name.empty() ? "" : source->name + ":";
+        for (const std::string& column : {name, source->queue, source->body})
             line += column.empty() ? "" : "  " + printable(column);
         if (std::puts(line.c_str()) == EOF)
             break;
@@ -54,6 +56,8 @@ int run(const invocation& call) {
     console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
     if (options.next_count)
         return print_next_runs(options, *options.next_count);
+    if (options.shows_status)
+        return print_status(out, options, to);
     return driver(out.io, options, to, out.says).run();
 }
 

@@ -13,17 +13,24 @@ class run_log {
 
     void on_loaded(const std::vector<entry>& entries, instant now);
     void on_published(const turn_plan& turn);
+    /// `shared` also has the runs of other schedulers.
+    void on_recorded(const turn_plan& turn, history& shared);
 
     /// In the text format of Prometheus.
-    std::string metrics(bool is_connected, bool is_ready) const;
+    std::string metrics(bool is_connected, bool is_ready, bool has_reload_failed) const;
 
   private:
+    struct entry_gauge {
+        std::string labels;
+        std::optional<instant> last_run;
+    };
+
     void log_run(const entry& source, instant time);
     void log_skipped(const entry& source, const skipped_runs& runs);
 
     reporter& log_;
     bool is_json_;
-    std::size_t entry_count_ = 0;
+    std::map<std::string, entry_gauge> entries_; // by entry::key
     std::uint64_t published_count_ = 0;
     std::uint64_t skipped_count_ = 0;
 };

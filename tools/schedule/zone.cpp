@@ -11,6 +11,10 @@
 
 namespace taskwire::tools::schedule {
 
+instant current_time() {
+    return std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+}
+
 std::string format_utc(instant time) {
     return fmt::format("{:%FT%TZ}", fmt::gmtime(time.time_since_epoch().count()));
 }
@@ -30,6 +34,11 @@ void zone::select() const {
     if (selected == nullptr || selected != name_)
         ::setenv("TZ", name_.c_str(), 1);
     ::tzset();
+}
+
+/// The C library reads a zone's file only when $TZ changes.
+void zone::forget_rules() {
+    zone().select();
 }
 
 std::chrono::seconds zone::offset_at(instant time) const {

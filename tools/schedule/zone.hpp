@@ -9,6 +9,9 @@ namespace taskwire::tools::schedule {
 
 using instant = std::chrono::sys_seconds;
 
+/// By this machine's clock.
+instant current_time();
+
 /// 2027-03-28T01:00:00Z
 std::string format_utc(instant time);
 
@@ -23,6 +26,8 @@ class zone {
     const std::string& name() const { return name_; }
     /// Makes this the local time of the process.
     void select() const;
+    /// Makes all zones read their rules from the database again.
+    static void forget_rules();
 
     /// Local time minus UTC.
     std::chrono::seconds offset_at(instant time) const;
