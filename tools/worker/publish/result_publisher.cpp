@@ -106,12 +106,16 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     if (failing_since_.size() == missing_queue_count_max)
         failing_since_.clear();
     const auto since = failing_since_.try_emplace(queue, clock::now()).first->second;
-    if (!was_returned && await_caller(since) == publish_result::undeliverable)
+    // RabbitMQ 4 answers slowly for the queue of a stopped node, and not at all after a crash.
+    if (await_caller(since) == publish_result::undeliverable)
         co_return publish_result::undeliverable;
+    if (!was_returned && is_reply_queue(queue)) {
+        warn(queue, "its node may be down, or the queue may be full");
+        co_return publish_result::failed;
+    }
     bool is_absent = false;
     try {
-        // RabbitMQ 4 nacks messages for a node that has crashed, and then does not answer this
-        // request. The results of other tasks must not wait behind it.
+        // The results of other tasks must not wait behind this request.
         // Anybody can choose this name, so it must not get the chance to close the main connection.
         const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, by_.broker());
         const side_channel on =
