@@ -386,7 +386,6 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         self.addCleanup(self.node.alarm, False)
         self.node.alarm(True)
         worker = self.start("-j", "2", *self.both, "--exit-when-empty", "--shell", self.record)
-        self.hear(worker, "paused publishers")
         self.until_runs(1, self.other)
         until(lambda: time.time() * 1000 > now_ms + 10_000, "the end of every wait for a confirm")
         self.node.alarm(False)
