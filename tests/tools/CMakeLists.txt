@@ -119,7 +119,7 @@ add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay lost_results policies result_faults rights scheduling shared_limits
         side_jobs status steering topology)
-add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES pairs secrets)
+add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES hosting pairs secrets)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
     PROPERTIES RESOURCE_LOCK taskwire_client)
