@@ -11,10 +11,12 @@ set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.
     worker-shared_limits
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
     worker-status worker-stay_open worker-supply worker-company manual.recipes
-    worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys)
+    worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys
+    worker-hosting worker-secrets)
 
 # These mostly wait for timers, so more of them fit beside each other.
-set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
+set(waiting_tests worker-secrets
+    lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     worker-shared_limits
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease worker-lost_results
     worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
