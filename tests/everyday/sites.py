@@ -64,7 +64,8 @@ SITES = [
 CHANNEL_LIMIT = r"no more than \d+ channels"
 LIMITED_SITES = [
     *(Site(f"channels-{count}", process_limits={"max-channels": count}, refusals=(CHANNEL_LIMIT,),
-           messages=(CHANNEL_LIMIT, "number of channels opened", "allows no further channel")) for count in (4, 10, 20)),
+           messages=(CHANNEL_LIMIT, "number of channels opened", "allows no further channel"))
+      for count in (4, 10, 20)),
     *(Site(f"connections-{count}", process_limits={"max-connections": count},
            messages=("connection limit", "refuses a connection")) for count in (1, 2)),
 ]

@@ -56,7 +56,8 @@ TEST_CASE("what does not exist") {
                          "is down or inaccessible");
     CHECK(away.problem == "the node of queue 'x y' is down");
     CHECK(to_int(away.code) == 69);
-    const close_reason strange{reply_code::not_found, "NOT_FOUND - queue 'q' is asleep", true, {}};
+    const taskwire::close_reason strange{
+        reply_code::not_found, "NOT_FOUND - queue 'q' is asleep", true, {}};
     CHECK(is_away(to_error(strange)));
     CHECK_FALSE(is_missing(to_error(strange)));
     CHECK(of(strange.code, strange.text).problem.starts_with("cannot know whether queue"));

@@ -3,6 +3,7 @@
 
 #include <bench/options.hpp>
 #include <failed/options.hpp>
+#include <management/api_url.hpp>
 #include <producer/options.hpp>
 #include <topology/options.hpp>
 #include <worker/options/options.hpp>
@@ -37,8 +38,11 @@ std::function<std::optional<std::string>(const strings&)> parser(Parse parse) {
     return [parse](const strings& arguments) {
         Options options;
         auto text = parse(arguments, options);
-        if (!text)
-            resolve(options.shared, "test");
+        if (!text) {
+            const auto broker = resolve(options.shared, "test");
+            if constexpr (requires { options.api_url; })
+                management::resolve_api(options.api_url, broker);
+        }
         return text;
     };
 }

@@ -313,7 +313,7 @@ class Failures(WorkerCase):
                 self.assertIn(f"cannot move a task to {self.failed} yet: nacked", line)
                 self.assertEqual(self.count(), 0)
                 process.send_signal(signal.SIGTERM)
-                self.assertIn(b"waiting for 1 task", process.stderr.readline())
+                self.hear(process, "waiting for 1 task")
                 _, err = self.finish(process, expect=75)  # one signal is enough
                 self.assertIn("0 ok, 0 failed, 1 returned", err)
                 self.until_count(1)

@@ -63,7 +63,7 @@ class HomeCase(OwnBrokerCase):
         self.home.do(outage)
         try:
             gate.let_go(2)
-            self.hear(worker, "the queue is unavailable")
+            self.hear(worker, "its node may be down")
             bodies = [str(number) for number in range(40)]
             other = self.produce("--wait", "-k", "--wait-timeout", "30s", *bodies, queue=queue)
             self.assertEqual(self.finish(other, expect=0)[0].decode().split(), bodies)

@@ -47,8 +47,6 @@ struct scheduler_options {
     poll_intervals polling = {};
     rate_limit rate = {};
     std::vector<permit_limit> shared_limits = {};
-    /// A run counts against the rates only from scheduler::on_run_started().
-    bool awaits_run_starts = false;
     std::optional<std::uint64_t> task_count_max = {};
 
     retry_policy retries = {};
@@ -65,6 +63,8 @@ struct scheduler_options {
 
     bool kills_on_loss = false;     // --on-lost kill
     bool has_drain_timeout = false; // it bounds the outbox after a stop, too
+    /// A run counts against the rates only from scheduler::on_run_started().
+    bool awaits_run_starts = false;
 
     std::size_t queue_count() const { return weights.size(); }
     std::size_t prefetch_share(std::uint32_t weight) const {

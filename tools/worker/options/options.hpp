@@ -72,9 +72,9 @@ struct worker_options {
 
     std::uint64_t output_size_max = std::uint64_t{16} << 20U; // RabbitMQ 4's max_message_size
     std::string next_queue;                                   // of --then; "" if there is none
+    std::chrono::milliseconds reply_timeout{60'000};
     chain_format next_format = chain_format::lines;
     bool replies = false;
-    std::chrono::milliseconds reply_timeout{60'000};
     bool reads_fields = false;
 
     bool exit_when_empty = false;
@@ -85,9 +85,9 @@ struct worker_options {
     bool final_newline = false; // the command gets one where the body has none
 
     bool is_strict = false;
+    std::optional<std::uint16_t> batch_size;
     scheduling::rate_limit rate;
     std::chrono::milliseconds batch_wait{200};
-    std::optional<std::uint16_t> batch_size;
     std::vector<scheduling::permit_limit> shared_limits; // --shared-jobs, then --shared-rate
     std::string shared_rate_text;
     std::string limit_name;
@@ -97,8 +97,8 @@ struct worker_options {
     bool logs_json = false;
     bool writes_json = false; // --jsonl
     bool skips_roll_call = false;
-    std::chrono::milliseconds pause_check_interval = pause_check_default;
     bool assumes_ordinary_queues = false;
+    std::chrono::milliseconds pause_check_interval = pause_check_default;
     std::optional<health::address> health_address;
     std::chrono::milliseconds stall_time{30'000};
 
