@@ -16,8 +16,8 @@ struct memory {
     std::vector<running_task> running{{}, {.identity = {.id = "a"}}};
     finished_tasks finished{std::chrono::minutes{5}};
 
-    explicit memory(settler by, std::string_view lease = {}) {
-        running[1].by = by;
+    explicit memory(bool may_come_again, std::string_view lease = {}) {
+        running[1].may_come_again = may_come_again;
         running[1].lease = lease;
         finished.add({.id = "done"}, noon);
     }
@@ -34,15 +34,16 @@ struct memory {
 
 TEST_SUITE("recognition") {
     TEST_CASE("of a task whose delivery was lost") {
-        memory all(settler::nobody);
+        memory all(true);
         CHECK(all.see("a") == known_as::running);
+        CHECK(memory(true, "q").see("a") == known_as::running);
         CHECK(all.see("b") == known_as::nothing);
         CHECK(all.see("a", false) == known_as::nothing); // another task with that id
         CHECK(all.see("") == known_as::nothing);
     }
 
     TEST_CASE("of a finished task, once") {
-        memory all(settler::nobody);
+        memory all(true);
         CHECK(all.see("done", false) == known_as::nothing); // another task like it
         CHECK(all.see("done") == known_as::finished);
         CHECK(all.see("done") == known_as::nothing);
@@ -51,18 +52,14 @@ TEST_SUITE("recognition") {
         CHECK(all.see("not acknowledged", false) == known_as::nothing);
     }
 
-    TEST_CASE("a task that its own delivery settles is another one") {
-        CHECK(memory(settler::delivery).see("a") == known_as::nothing);
-    }
-
-    TEST_CASE("a delivery that a lease has replaced comes again only while that may be") {
-        CHECK(memory(settler::unproven_lease, "q").see("a") == known_as::replaced_by_lease);
-        CHECK(memory(settler::lease, "q").see("a") == known_as::nothing);
+    TEST_CASE("a task that its own delivery or its lease settles is another one") {
+        CHECK(memory(false).see("a") == known_as::nothing);
+        CHECK(memory(false, "q").see("a") == known_as::nothing);
     }
 
     /// Its acknowledgement would remove the last copy of a task that is not done.
     TEST_CASE("the copy of a lease is the running task, whatever else is known") {
-        memory all(settler::unproven_lease, "q");
+        memory all(true, "q");
         CHECK(all.see("a", true, "q") == known_as::copy_of_lease);
         CHECK(all.see("a", false, "q") == known_as::copy_of_lease);
         CHECK(all.see("done", true, "q") == known_as::copy_of_lease);

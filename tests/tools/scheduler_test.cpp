@@ -142,14 +142,17 @@ TEST_SUITE("scheduler") {
         at.tasks.on_lease_answer(lease, {.queue = "q"}, at.now);
         at.tasks.on_lease_answer(lease, {}, at.now);
         CHECK(at.read().is_before<action::cancel, action::settle>());
-        SUBCASE("nothing happens") {}
-        SUBCASE("the end of the channel is reported before the acknowledgement is") {
+        SUBCASE("nothing happens") {
+            CHECK(at.end(task).one<action::delete_lease>().queue == "q");
+        }
+        SUBCASE("the acknowledgement is lost, so the redelivery replaces the lease") {
             at.tasks.on_ack_received(task, false, at.now);
             at.tasks.on_ack_sent(task, true, true, at.now);
             const auto again = at.deliver("a", 0, 1, true);
-            CHECK(at.one<action::settle>().delivery == again);
+            CHECK(at.one<action::delete_lease>().queue == "q");
+            CHECK(at.has_no<action::settle>());
+            CHECK(at.end(task).one<action::settle>().delivery == again);
         }
-        CHECK(at.end(task).one<action::delete_lease>().queue == "q");
     }
 
     TEST_CASE(

@@ -95,10 +95,10 @@ bool scheduler::settle_if_known(task& which) {
             continue;
         const bool is_leased = each.lease != 0;
         candidates.push_back(&each);
-        descriptions.push_back(describe_run(
-            each.facts.identity, each.claim.has_value(),
-            is_leased ? std::optional<std::string_view>(leases_.held_in(each.lease)) : std::nullopt,
-            is_leased && leases_.has_original(each.lease)));
+        descriptions.push_back(
+            {.identity = each.facts.identity,
+             .may_come_again = !each.claim && (!is_leased || leases_.has_original(each.lease)),
+             .lease = is_leased ? leases_.held_in(each.lease) : std::string_view{}});
     }
     const recognition known = recognize(facts.identity, facts.is_again, facts.lease, descriptions,
                                         history_.finished(), now_);
@@ -114,15 +114,10 @@ bool scheduler::settle_if_known(task& which) {
     }
     task& active = *candidates[known.run];
     emit(active, {.kind = event_kind::runs_already});
-    if (known.what == known_as::replaced_by_lease) {
-        leases_.set_has_original(active.lease, false);
-        settle(by, false);
-        remove(which);
-        return true;
-    }
-    // A worker that was suspended may get the copy before it knows that its lease has expired.
-    if (known.what == known_as::copy_of_lease)
-        end_lease(active, leases::aim::leave);
+    // The delivery replaces any lease, whose copy may have expired or been deleted meanwhile.
+    // admit() deletes the queue that an expired copy comes from.
+    end_lease(active,
+              known.what == known_as::copy_of_lease ? leases::aim::leave : leases::aim::end);
     void_claim(active);
     active.claim = by;
     actions_.wake_at(next_timer(active).at);

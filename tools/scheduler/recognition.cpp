@@ -1,20 +1,8 @@
 #include <scheduler/recognition.hpp>
 
 #include <algorithm>
-#include <utility>
 
 namespace taskwire::tools::scheduling {
-
-running_task describe_run(task_identity identity, bool has_delivery,
-                          std::optional<std::string_view> lease, bool may_come_again) {
-    running_task result{.identity = std::move(identity), .lease = lease.value_or("")};
-    if (!has_delivery) {
-        result.by = !lease           ? settler::nobody
-                    : may_come_again ? settler::unproven_lease
-                                     : settler::lease;
-    }
-    return result;
-}
 
 recognition recognize(const task_identity& task, bool is_again, std::string_view lease,
                       const std::vector<running_task>& running, finished_tasks& finished,
@@ -38,14 +26,9 @@ recognition recognize(const task_identity& task, bool is_again, std::string_view
         return {known_as::finished};
     if (!is_again)
         return {};
-    const auto find_settled = [&](known_as what, settler by) {
-        return find(what, [&task, by](const running_task& each) {
-            return each.by == by && each.identity == task;
-        });
-    };
-    const recognition replaced = find_settled(known_as::replaced_by_lease, settler::unproven_lease);
-    return replaced.what != known_as::nothing ? replaced
-                                              : find_settled(known_as::running, settler::nobody);
+    return find(known_as::running, [&task](const running_task& each) {
+        return each.may_come_again && each.identity == task;
+    });
 }
 
 } // namespace taskwire::tools::scheduling

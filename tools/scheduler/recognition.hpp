@@ -3,38 +3,24 @@
 #include <scheduler/finished_tasks.hpp>
 
 #include <cstddef>
-#include <optional>
 #include <string_view>
 #include <vector>
 
 namespace taskwire::tools::scheduling {
 
-/// Who settles a task that runs here.
-enum class settler {
-    nobody,         // its delivery was lost, and comes again
-    delivery,       // its own
-    lease,          // see lease
-    unproven_lease, // the same, but the delivery may come again
-};
-
 struct running_task {
     task_identity identity = {};
-    settler by = settler::delivery;
+    /// Its delivery was lost, or the broker may not know that a lease has replaced it.
+    bool may_come_again = false;
     std::string_view lease = {}; // its queue, if the broker has a copy there
 };
-
-/// `has_delivery`: its own still settles it. `lease`: the queue of its lease, if it has one.
-/// `may_come_again`: the broker may not know yet that the lease has taken the delivery's place.
-running_task describe_run(task_identity identity, bool has_delivery,
-                          std::optional<std::string_view> lease, bool may_come_again);
 
 /// What a worker knows of a delivery.
 enum class known_as {
     nothing,
-    finished,          // only its acknowledgement was lost
-    running,           // and nothing settles it
-    copy_of_lease,     // of a running task: its lease is over
-    replaced_by_lease, // of a running task: the lease has a copy
+    finished,      // only its acknowledgement was lost
+    running,       // and was expected to come again
+    copy_of_lease, // of a running task: its lease is over
 };
 
 struct recognition {
