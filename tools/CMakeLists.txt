@@ -64,8 +64,8 @@ taskwire_add_room(scheduler
         deliveries.cpp dispatch.cpp
         end_status.cpp endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp
         lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp
-        poller.cpp queue_selector.cpp recognition.cpp results.cpp retry_policy.cpp scheduler.cpp
-        task.cpp task_history.cpp
+        poller.cpp poller_probes.cpp queue_selector.cpp recognition.cpp results.cpp
+        retry_policy.cpp scheduler.cpp task.cpp task_history.cpp
         permit_pool.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io

@@ -53,8 +53,11 @@ bool scheduler::may_start(const task& first, bool has_planned) {
     if (options_.prefetches() && first.may_have_crashed() &&
         (!acks_.request_receipts() || is_handing_back()))
         return false;
-    const bool may_grow = may_share_run(first) && !drain_.is_on &&
-                          of.waiting.size() < std::min(batch_size(queue), task_limit());
+    const bool is_partial =
+        may_share_run(first) && !drain_.is_on && of.waiting.size() < batch_size(queue);
+    if (is_partial && poller_.incoming(queue, now_) > 0) // those tasks have no other slot
+        return false;
+    const bool may_grow = is_partial && of.waiting.size() < task_limit();
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||
                      !actions_.is_due(batch_due_at(first), now_)))
         return false;

@@ -11,16 +11,6 @@ namespace {
 /// After a bulk fetch that brought nothing: the queue may have a single active consumer.
 constexpr std::chrono::minutes bulk_pause{1};
 
-/// A multiple of the interval, so that the probes of all queues coincide.
-time_point next_probe_at(time_point now, std::chrono::milliseconds interval) {
-    return time_point(interval * ((now.time_since_epoch() + interval * 3 / 2) / interval));
-}
-
-void postpone(time_point& timer, std::chrono::milliseconds interval, time_point now) {
-    if (timer != never)
-        timer = next_probe_at(now, interval);
-}
-
 } // namespace
 
 poller::poller(const scheduler_options& options, const consumer_set& consumers,
@@ -78,14 +68,6 @@ void poller::set_ready(source& of, std::uint64_t ready, time_point now) const {
         on_task_seen(of, now);
 }
 
-void poller::on_task_seen(source& of, time_point now) const {
-    of.is_pulling = of.uses.federation && (of.is_pulling || now - upstream_time < of.waited_at);
-    if (of.is_pulling)
-        of.federation_at = now + upstream_time;
-    else
-        postpone(of.federation_at, options_.polling.federation, now);
-}
-
 void poller::on_delivery(const origin& from, time_point now) {
     source& of = sources_[from.queue];
     idle_pause_.reset();
@@ -115,9 +97,10 @@ time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts
     const time_point sent_at = std::exchange(of.poll, {}).sent_at;
     const auto round_trip = now - sent_at;
     of.is_slow = round_trip > slow_answer;
-    const auto lifetime = 4 * std::min<time_point::duration>(round_trip, slow_answer);
-    counts_expire_at_ =
-        std::max(counts_expire_at_, now + std::max<time_point::duration>(lifetime, count_lifetime));
+    const auto lifetime =
+        std::clamp<time_point::duration>(4 * round_trip, count_lifetime, 4 * slow_answer);
+    if (sent_at <= polled_at_) // a poll of this queue alone does not refresh the others
+        counts_expire_at_ = std::max(counts_expire_at_, now + lifetime);
     set_ready(of, counts ? counts->ready : 0, now);
     if (counts && !may_lack_leader(*counts)) {
         of.leader_seen_at = sent_at;
@@ -144,6 +127,9 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
         set_ready(of, 0, now);
     else if (!asked.is_probe)
         set_ready(of, saturating_sub(of.ready.value_or(0), asked.count), now);
+    const bool is_estimate = asked.uses_consumer && answered.tasks_left == 0;
+    if (options_.is_strict && is_estimate && of.ready < options_.batch_size)
+        of.ready.reset(); // it is polled before a lower queue is served
     if (asked.count > 1 && answered.tasks_left == asked.count)
         of.bulk_allowed_at = now + bulk_pause;
     return answered.sent_at;
@@ -293,51 +279,6 @@ bool poller::awaits_poll(time_point now) const {
         sources_, [now](const source& each) { return each.poll.is_awaited(now) && !each.is_slow; });
 }
 
-/// True if the queue claims to be empty, and a task that came all the same could start.
-bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
-    const source& of = sources_[queue];
-    const queue_capacity& own = room.queues[queue];
-    return own.run_limit > of.reserved && may_poll(queue) && of.ready == 0U &&
-           !of.probe.is_in_flight() && !of.fetch.is_in_flight();
-}
-
-/// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
-std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
-    std::uint64_t count = 0;
-    for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
-        source& of = sources_[queue];
-        if (now >= of.probe_at && may_try_empty(room, queue)) {
-            send(of.probe, 1, now);
-            actions_.push(action::fetch{.queue = queue, .is_probe = true});
-            ++count;
-        }
-    }
-    return count;
-}
-
-/// A fetch without a leader would cost the main connection, so a probe comes first. The probes of
-/// all queues precede the fetches, which keeps their connection open only briefly.
-void poller::serve_federation(const capacity& room, std::uint64_t spare_count, time_point now) {
-    std::vector<std::size_t> due;
-    for (std::size_t queue = 0; queue < sources_.size() && spare_count > 0; ++queue) {
-        source& of = sources_[queue];
-        if (now < of.federation_at || of.poll.is_in_flight() || !may_try_empty(room, queue))
-            continue;
-        if (now < of.leader_seen_at + leader_lifetime)
-            due.push_back(queue);
-        else
-            of.probe_at = now;
-    }
-    spare_count -= send_probes(room, spare_count, now);
-    for (std::size_t next = 0; next < due.size() && next < spare_count; ++next) {
-        source& of = sources_[due[next]];
-        of.waited_at = never;
-        of.is_pulling = false;
-        send(of.fetch, 1, now);
-        actions_.push(action::fetch{.queue = due[next], .uses_consumer = true});
-    }
-}
-
 void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_point now) {
     bool awaits_higher_task = false; // with --strict, tasks of lower queues must not overtake it
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
@@ -357,7 +298,9 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
             of.fetch.is_in_flight() || of.poll.is_in_flight() || of.probe.is_awaited(now);
         if (wanted > 0 && !is_asking)
             send_fetch(queue, wanted, now);
-        awaits_higher_task = options_.is_strict && (wanted > 0 || of.fetch.is_awaited(now));
+        const bool expects_task =
+            of.fetch.is_awaited(now) || (of.probe.is_awaited(now) && of.ready > 0U);
+        awaits_higher_task = options_.is_strict && (wanted > 0 || expects_task);
     }
 }
 

@@ -116,7 +116,6 @@ class poller {
     };
 
     void set_ready(source& of, std::uint64_t ready, time_point now) const;
-    void on_task_seen(source& of, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
     std::uint64_t fetchable(std::size_t queue, time_point now) const;
@@ -125,12 +124,17 @@ class poller {
     void poll_all(time_point now);
     void poll(std::size_t queue, time_point now);
     bool awaits_poll(time_point now) const;
-    bool may_try_empty(const capacity& room, std::size_t queue) const;
-    std::uint64_t send_probes(const capacity& room, std::uint64_t free_count, time_point now);
-    void serve_federation(const capacity& room, std::uint64_t spare_count, time_point now);
     void send_fetches(const capacity& room, std::uint64_t task_limit, time_point now);
     void send_fetch(std::size_t queue, std::uint64_t wanted, time_point now);
     void send(request& which, std::uint64_t task_count, time_point now);
+
+    // poller_probes.cpp
+    static time_point next_probe_at(time_point now, std::chrono::milliseconds interval);
+    static void postpone(time_point& timer, std::chrono::milliseconds interval, time_point now);
+    void on_task_seen(source& of, time_point now) const;
+    bool may_try_empty(const capacity& room, std::size_t queue) const;
+    std::uint64_t send_probes(const capacity& room, std::uint64_t free_count, time_point now);
+    void serve_federation(const capacity& room, std::uint64_t spare_count, time_point now);
 
     const scheduler_options& options_;
     bool has_unlimited_timeout_ = false;

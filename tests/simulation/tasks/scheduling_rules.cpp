@@ -20,12 +20,8 @@ namespace {
 
 // The judge has its own limits, so that it notices when one of the scheduler's grows.
 
-/// How long a slot stays reserved for a fetch that is not answered.
-constexpr auto fetch_timeout = 1s;
 /// How long a slot may wait for a new consumer, or for a request on a lost connection to fail.
 constexpr auto idle_time_max = 250ms;
-/// How long before its start a task may be taken, and how long a count is trusted, with a margin.
-constexpr auto lead_max = 200ms;
 /// The other queues do not wait for one that answers more slowly.
 constexpr auto slow_answer = 200ms;
 /// How long a free permit may go unused: a period of the rate, and a pause between attempts.
@@ -379,54 +375,6 @@ std::size_t scheduling_rules::consumer_count() const {
 
 // --- rules
 
-/// Credit cannot be withdrawn safely. So while an unplanned task has taken its room, the worker
-/// only has to give no more.
-void scheduling_rules::check_credit() {
-    const auto has_regained_credit = [](const auto& each) {
-        return each.second.is_subscribed && each.second.regained_credit > 0;
-    };
-    if (has_new_credit_ ||
-        (!holds(&held_task::is_unplanned) && std::ranges::none_of(consumers_, has_regained_credit)))
-        check_promises();
-    has_new_credit_ = false;
-    for (auto& [which, each] : hand_)
-        each.has_left_batch = false;
-}
-
-void scheduling_rules::check_promises() const {
-    std::size_t promised = 0;
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-        promised += promised_slot_count(queue);
-    if (promised == 0)
-        return;
-    const std::size_t busy = used_slot_count([this](const held_task& each) {
-        return each.slot && occupies_room(each) && !each.has_left_batch;
-    });
-    coverage_.check(rule::credit, busy + promised <= options_.prefetch / options_.batch_size);
-    if (!has_new_credit_ || options_.rate.interval.count() == 0 ||
-        holds(&held_task::has_left_batch))
-        return;
-    // A batch starts when a single task could.
-    const auto tasks_before_last = static_cast<std::int64_t>((promised - 1) * options_.batch_size);
-    const time_point last_start_at =
-        std::max(rate_used_until_, time_.now()) +
-        options_.rate.interval * (tasks_before_last + 1 - options_.rate.burst);
-    coverage_.check(rule::credit_rate, last_start_at <= time_.now() + lead_max);
-}
-
-void scheduling_rules::check_room(const held_task& added) const {
-    const auto counts = [&](const held_task& each) {
-        if (!occupies_room(each))
-            return false;
-        if (each.slot)
-            return !each.is_unplanned || each.started_at < added.asked_at;
-        return !each.is_unplanned && !came_unasked(each);
-    };
-    coverage_.check(rule::room, used_slot_count(counts) <= options_.prefetch / options_.batch_size);
-    if (added.from.consumer && options_.has_several_queues())
-        coverage_.count(rule::credit_divided_prefetch);
-}
-
 void scheduling_rules::check_idle_slots() const {
     const auto is_running = [](const held_task& each) { return each.slot.has_value(); };
     const auto is_held_up = [this](const held_task& each) {
@@ -551,45 +499,6 @@ std::size_t scheduling_rules::used_slot_count(const task_filter& counts) const {
     for (const std::size_t each : waiting)
         count += (each + options_.batch_size - 1) / options_.batch_size;
     return count;
-}
-
-std::size_t scheduling_rules::promised_slot_count(std::size_t queue) const {
-    const queue_state& state = queues_[queue];
-    std::size_t consumed = 0;
-    std::size_t pinned = 0;
-    for (const auto& [consumer, each] : consumers_) {
-        if (each.queue != queue)
-            continue;
-        const auto is_own = [own = consumer](const auto& entry) {
-            return entry.second.from.consumer == own && entry.second.is_unsettled;
-        };
-        if (each.is_subscribed)
-            consumed += saturating_sub(
-                each.prefetch, static_cast<std::size_t>(std::ranges::count_if(hand_, is_own)));
-        if (is_pinned(queue))
-            pinned = each.prefetch;
-    }
-    std::size_t fetched = 0;
-    if (is_served(queue)) { // else its tasks cannot start, and leave the slots to other queues
-        for (const pending_fetch& each : {state.fetch, state.probe})
-            if (!each.is_search && each.sent_at >= state.changed_at &&
-                time_.now() < each.sent_at + fetch_timeout)
-                fetched += each.credit;
-        for (const auto& [which, each] : hand_)
-            if (each.from.queue == queue && !each.slot && occupies_room(each) &&
-                !each.has_left_batch)
-                ++(each.from.consumer ? consumed : fetched);
-    }
-    return (saturating_sub(consumed, pinned) + fetched + options_.batch_size - 1) /
-           options_.batch_size;
-}
-
-bool scheduling_rules::occupies_room(const held_task& task) const {
-    // A consumer with a large prefetch gets new credit when a delivery is leased or lost, and
-    // the acknowledgements of ended runs are gathered for a moment.
-    if (options_.prefetches() && (!task.is_unsettled || (task.slot && !task.is_running)))
-        return false;
-    return !task.is_over && (task.slot || task.is_waiting());
 }
 
 bool scheduling_rules::is_suspect(std::uint64_t crash_count) const {

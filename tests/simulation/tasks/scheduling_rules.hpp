@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -66,6 +67,11 @@ class scheduling_rules {
     bool must_poll() const { return options_.has_several_queues() || permit_line_ != nullptr; }
 
   private:
+    /// How long a slot stays reserved for a fetch that is not answered.
+    static constexpr std::chrono::seconds fetch_timeout{1};
+    /// How early a task may be taken, and how long a count is trusted, with a margin.
+    static constexpr std::chrono::milliseconds lead_max{200};
+
     struct held_task {
         std::uint32_t task = 0;
         tools::scheduling::origin from;

@@ -43,7 +43,12 @@ constexpr std::array regression_seeds{
     regression{254774, "the poll of one queue made another's old count look fresh"},
     regression{309097, "a search that had nothing to find stayed pending for minutes"},
     regression{7100260376, "a fetched task lost its turn when a pinned consumer redelivered it"},
-    regression{7200183178, "a duplicate took the crashes of a task that kept timing out"}};
+    regression{7200183178, "a duplicate took the crashes of a task that kept timing out"},
+    regression{8100618973, "a redelivery was dropped in favour of a lease that had been deleted"},
+    regression{8100027601, "a higher queue was passed over on an estimate of its length"},
+    regression{8100404779, "the same, after polls that had skipped it during its fetches"},
+    regression{8100555954, "a fetch overtook the probe of a higher queue that had a task"},
+    regression{8100491766, "the last batch under --max-tasks started during its own fetch"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
