@@ -103,7 +103,7 @@ TEST_CASE("limits") {
         of(reply_code::precondition_failed, "PRECONDITION_FAILED - cannot declare queue 'q': queue "
                                             "limit in vhost 'nov' (2) is reached");
     CHECK(queues.problem == "cannot create queue 'q': vhost 'nov' may have no more than 2");
-    CHECK(queues.remedy.ends_with(R"(rabbitmqctl set_vhost_limits -p nov '{"max-queues":4}')"));
+    CHECK(queues.remedy.ends_with(R"(rabbitmqctl set_vhost_limits -p nov '{"max-queues":100}')"));
     CHECK(to_int(queues.code) == 78);
     const auto cluster = of(
         reply_code::precondition_failed,
@@ -114,7 +114,7 @@ TEST_CASE("limits") {
         of(reply_code::not_allowed, "NOT_ALLOWED - number of channels opened for user 'app' has "
                                     "reached the maximum allowed user limit of (2)");
     CHECK(channels.problem == "user 'app' may open no more than 2 channels");
-    CHECK(channels.remedy.ends_with(R"(rabbitmqctl set_user_limits app '{"max-channels":4}')"));
+    CHECK(channels.remedy.ends_with(R"(rabbitmqctl set_user_limits app '{"max-channels":100}')"));
     CHECK(to_int(channels.code) == 69);
     CHECK(of(reply_code::not_allowed, "NOT_ALLOWED - number of channels opened on node 'rabbit@b' "
                                       "has reached the maximum allowed limit of (9)")

@@ -3,6 +3,7 @@
 
 Usage: worker_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import os
 import subprocess
 import sys
 import unittest
@@ -11,24 +12,26 @@ import uuid
 import pika
 
 import worker_support
-from worker_support import ProcessCase, WorkerCase
+from worker_support import Gate, ProcessCase, WorkerCase, until
 
 # What a worker with two --jobs needs at most, as tools/docs/edge-cases.md says. The queues are those of a
 # work queue with one --retry, and of one without.
 SETUP = """
-Name = <<"%s">>, Full = <<Name/binary, "-full">>, All = <<".*">>,
+Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy">>, All = <<".*">>,
 [begin
     rabbit_vhost:add(V, Name),
     rabbit_vhost_limit:set(V, [{<<"max-queues">>, Max}], Name)
- end || {V, Max} <- [{Name, 5}, {Full, 0}]],
+ end || {V, Max} <- [{Name, 5}, {Full, 0}, {Roomy, 100}]],
 [begin
     User = <<Name/binary, Suffix/binary>>,
     rabbit_auth_backend_internal:add_user(User, <<"pw">>, Name),
     [rabbit_auth_backend_internal:set_permissions(User, V, All, All, All, Name)
-     || V <- [Name, Full]],
+     || V <- [Name, Full, Roomy]],
     rabbit_auth_backend_internal:set_user_limits(User, Limits, Name)
  end || {Suffix, Limits} <- [{<<"">>, #{}},
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
+                             {<<"-exact">>, #{<<"max-channels">> => 4}},
+                             {<<"-shared">>, #{<<"max-channels">> => 12}},
                              {<<"-few">>, #{<<"max-channels">> => 2}}]].
 """
 
@@ -41,7 +44,7 @@ class Limits(ProcessCase):
                        stdout=subprocess.DEVNULL, timeout=300)
 
     def url_of(self, user="", vhost=""):
-        host = self.broker.partition("@")[2]
+        host = worker_support.URL.partition("@")[2]
         return f"amqp://{self.name}{user}:pw@{host}{self.name}{vhost}"
 
     def produce(self, *arguments, vhost="", expect=0):
@@ -71,8 +74,28 @@ class Limits(ProcessCase):
         self.produce("--queue-type", "classic", "jobs", "1", "2")
         _, err = self.work("-j", "2", "--no-roll-call", "--retry", "1s", "--exit-when-empty", "jobs", "--shell",
                            "[ $TASK_ATTEMPT = 2 ]", url=self.url_of("-few"))
-        self.assertIn("one task fewer", err)
+        self.assertIn("two of its slots share one", err)
         self.assertIn("2 ok, 2 retried, 0 failed", err)
+
+    def test_a_channel_for_each_job_keeps_all_slots_busy(self):
+        self.broker = self.url_of("-exact", "-roomy")
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        self.produce("exact", *"1234", vhost="-roomy")
+        self.start("-j", "4", "exact", "--shell", gate.shell())
+        gate.await_begun(4)
+
+    def test_status_sees_it_again_when_other_connections_free_their_channels(self):
+        self.broker = self.url_of("-shared", "-roomy")
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as other:
+            for _ in range(10):
+                other.channel()
+            worker = self.start("-j", "2", "shared", "true")
+            self.hear(worker, "status does not see it")
+        self.hear(worker, "channels are free again")
+        status = [os.path.join(os.path.dirname(worker_support.WORKER), "taskwire"), "status", "--json",
+                  "--url", self.url_of(vhost="-roomy"), "shared"]
+        until(lambda: f'"pid":{worker.pid}' in subprocess.check_output(status, text=True, timeout=60), "its answer")
 
     def test_too_few_channels_for_the_jobs_end_it(self):
         _, err = self.work("-j", "4", "few", "true", url=self.url_of("-few"), expect=78)

@@ -115,6 +115,7 @@ class Passwords(SecretCase):
         self.store("ahead")
         self.proxy.reset_connections()
         self.until_logged("login refused with the new credentials")
+        self.assertRegex(self.log(), "stay for now: .*ACCESS_REFUSED")
         self.check_worker()
         self.change("ahead")
         self.until_logged("using the new credentials")

@@ -9,12 +9,17 @@
 #include <asio/error.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
 namespace taskwire::tools {
 
 namespace {
+
+std::uint64_t suggest_limit(std::uint64_t present) {
+    return std::max<std::uint64_t>(2 * present, 100);
+}
 
 advice on_queue_limit(const refusal_details& found, const advice_context& context) {
     const std::uint64_t limit = found.limit.value_or(0);
@@ -23,7 +28,7 @@ advice on_queue_limit(const refusal_details& found, const advice_context& contex
         is_for_vhost ? fmt::format("vhost '{}'", found.owner) : std::string{"the cluster"};
     const std::string raise =
         is_for_vhost ? fmt::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')",
-                                   vhost_option(found.owner), 2 * limit)
+                                   vhost_option(found.owner), suggest_limit(limit))
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
     return {fmt::format("cannot create queue '{}': {} may have no more than {}", found.name, where,
                         limit),
@@ -42,8 +47,8 @@ advice on_channel_limit(const refusal_details& found) {
                 exit_code::unavailable};
     return {fmt::format("user '{}' may open no more than {} channels", found.owner, *found.limit),
             "to raise the limit: rabbitmqctl set_user_limits " +
-                shell_operands(
-                    {found.owner, fmt::format(R"({{"max-channels":{}}})", 2 * *found.limit)}),
+                shell_operands({found.owner, fmt::format(R"({{"max-channels":{}}})",
+                                                         suggest_limit(*found.limit))}),
             exit_code::unavailable};
 }
 

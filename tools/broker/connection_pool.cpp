@@ -12,6 +12,7 @@
 #include <array>
 #include <utility>
 #include <variant>
+#include <vector>
 
 namespace taskwire::tools {
 
@@ -365,6 +366,21 @@ bool connection_pool::make_room(const error& fault) {
 
 bool connection_pool::has_made_room() const {
     return short_since_ && clock::now() >= *short_since_ + release_time_max;
+}
+
+asio::awaitable<bool> connection_pool::has_spare_channels(std::size_t count) {
+    std::vector<pooled_channel> opened;
+    try {
+        while (opened.size() < count) {
+            const pooled_channel next = co_await open_channel(purpose::roll_call, sharing::never);
+            opened.push_back(next);
+        }
+    } catch (const error& fault) {
+        log_.detail(std::string("no channels to spare: ") + fault.what());
+    }
+    co_await disconnect(purpose::roll_call);
+    co_await await_closed_channels();
+    co_return opened.size() == count;
 }
 
 asio::awaitable<void> connection_pool::await_closed_channels() const {

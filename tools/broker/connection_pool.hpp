@@ -23,7 +23,7 @@ enum class purpose {
     replies,   // of producer --wait
     control,   // questions about queues, and all that a worker publishes
     copies,    // of failed, peek and move
-    roll_call, // during an alarm
+    roll_call, // during an alarm, or to look for spare channels
     permits,   // of shared limits
     login,     // to try new credentials
 };
@@ -107,6 +107,8 @@ class connection_pool {
     /// Releases the optional channels if `fault` is a lack of channels. Returns true if another try
     /// may succeed, after await_closed_channels().
     bool make_room(const error& fault);
+    /// Tries to open so many on a connection of its own, because a refusal closes the connection.
+    asio::awaitable<bool> has_spare_channels(std::size_t count);
     /// The broker counts a channel for a moment longer than it is open.
     asio::awaitable<void> await_closed_channels() const;
 

@@ -58,8 +58,7 @@ bool consumer_set::on_settlements_sent() {
 void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
     const queue_state& of = queues_[queue];
     const queue_capacity& own = room.queues[queue];
-    const standing_consumers wanted = consumers_of(of.access);
-    assert(wanted.count <= of.count && wanted.prefetch > 0);
+    assert(consumers_of(of.access).count <= of.count);
     // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
     const std::uint64_t taken = own.held + own.incoming;
     const std::uint64_t free_count =
@@ -73,7 +72,8 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
             if (!each.is_listening() || each.is_full() != is_full)
                 continue;
             const bool is_surplus = left == 0 && (is_full || own.is_halted);
-            const bool is_outdated = is_full && each.prefetch != wanted.prefetch;
+            const bool is_outdated =
+                (is_full || is_doubled(number)) && each.prefetch != prefetch_of(number);
             if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
                 cancel(number, room);
             else
@@ -90,7 +90,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
         if (left == 0 && !must_stay(number, room))
             return;
         each.phase = consumer_phase::subscribed;
-        each.prefetch = wanted.prefetch;
+        each.prefetch = prefetch_of(number);
         each.expects_deliveries = options_.prefetches() ||
                                   (options_.has_several_queues() && pin_of(of.access) == nullptr);
         left = saturating_sub(left, each.prefetch);
@@ -117,6 +117,18 @@ bool consumer_set::spare_one() {
         return false;
     usable_count_max_ = usable_count(0) - 1;
     return true;
+}
+
+/// After spare_one(), the last consumer serves two slots. That needs a cancel, which a lone pinned
+/// consumer must not risk, and room for two tasks at once, which a rate does not give.
+bool consumer_set::is_doubled(std::size_t consumer) const {
+    return usable_count_max_ < options_.consumer_count && consumer + 1 == usable_count_max_ &&
+           (consumer > 0 || pin_of(queues_.front().access) == nullptr) && !options_.limits_starts();
+}
+
+std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
+    const queue_access& access = queues_[consumers_[consumer].queue].access;
+    return consumers_of(access).prefetch * (is_doubled(consumer) ? 2 : 1);
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {

@@ -85,6 +85,8 @@ class consumer_set {
 
     void plan_queue(std::size_t queue, const capacity& room, bool is_connected);
     bool is_usable(std::size_t consumer) const;
+    bool is_doubled(std::size_t consumer) const;
+    std::size_t prefetch_of(std::size_t consumer) const;
     void cancel(std::size_t consumer, const capacity& room);
 
     const scheduler_options& options_;

@@ -66,7 +66,7 @@ class scheduler {
     void lend_channel(bool is_lent, time_point now);
     /// How many channels it needs to take tasks from all queues.
     std::size_t channel_count() const;
-    /// Does without one consumer for good. Returns false unless the only queue has several.
+    /// Frees the channel of one consumer for good. Returns false unless the only queue has several.
     bool spare_one_consumer() { return consumers_.spare_one(); }
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);

@@ -18,10 +18,6 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// So that `status` sees a worker from its first task on, unless a queue of the roll call is
-/// silent.
-constexpr std::chrono::seconds joining_time_max{1};
-
 strand make_strand(asio::io_context& io) {
     return asio::make_strand(asio::any_io_executor(io.get_executor()));
 }
@@ -73,6 +69,7 @@ worker::worker(asio::io_context& io, const worker_options& options, const connec
       sampler_(parts_),
       monitor_(parts_, sampler_, limits_),
       empty_check_(parts_),
+      roll_calls_(parts_),
       changed_(strand_),
       alarm_(strand_) {
     for (const work_queue& each : queues_)
@@ -184,8 +181,10 @@ asio::awaitable<void> worker::open() {
     if (lifecycle_.has_error())
         co_return;
     // The services open their channels now, when reaching a limit costs no task its connection.
-    if (!options_.skips_roll_call && !options_.shared.must_exist)
-        co_await join_roll_calls();
+    if (!options_.skips_roll_call && !options_.shared.must_exist) {
+        const std::string id = ids_.next();
+        co_await roll_calls_.join(services_, pauses_, monitor_, id);
+    }
     for (pause_watch& each : pauses_)
         if (!each.is_fresh())
             co_await each.check();
@@ -194,7 +193,7 @@ asio::awaitable<void> worker::open() {
     if (lifecycle_.has_error())
         co_return;
     // Without a roll call, this channel shows whether the consumers leave one for copies.
-    if (monitor_.shows_counts() || (responders_.empty() && scheduler_.channel_count() > 1))
+    if (monitor_.shows_counts() || (roll_calls_.size() == 0 && scheduler_.channel_count() > 1))
         co_await counter_.prepare();
     if (over_.is_short_of_channels()) // then the services have used it
         co_await over_.control().disconnect();
@@ -204,23 +203,6 @@ asio::awaitable<void> worker::open() {
     }
     if (!monitor_.shows_counts())
         counter_.release();
-}
-
-asio::awaitable<void> worker::join_roll_calls() {
-    const std::string id = ids_.next();
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-        services_.start(responders_.emplace_back(parts_, pauses_[queue], monitor_, queue, id));
-    over_.control().on_queue_limit([this] { return give_up_a_queue(); });
-    const auto deadline = clock::now() + joining_time_max;
-    for (roll_call_responder& each : responders_)
-        co_await each.await_first_try(deadline);
-}
-
-asio::awaitable<bool> worker::give_up_a_queue() {
-    bool has_room = false;
-    for (auto each = responders_.begin(); each != responders_.end() && !has_room; ++each)
-        has_room = co_await each->give_up_queue();
-    co_return has_room;
 }
 
 asio::awaitable<void> worker::open_next_queue() {

@@ -15,7 +15,7 @@
 #include <worker/services/empty_check.hpp>
 #include <worker/services/pause_watch.hpp>
 #include <worker/services/queue_supervisor.hpp>
-#include <worker/services/roll_call_responder.hpp>
+#include <worker/services/roll_calls.hpp>
 #include <worker/services/shared_limit.hpp>
 #include <worker/stop_watchdog.hpp>
 
@@ -54,8 +54,6 @@ class worker {
     asio::awaitable<void> work();
     asio::awaitable<void> open();
     asio::awaitable<void> open_next_queue();
-    asio::awaitable<void> join_roll_calls();
-    asio::awaitable<bool> give_up_a_queue();
     void start_work();
     asio::awaitable<void> await_settled();
     asio::awaitable<void> await_reader();
@@ -103,8 +101,8 @@ class worker {
     std::deque<shared_limit> limits_;
     monitor monitor_;
     empty_check empty_check_;
-    std::deque<pause_watch> pauses_;             // by queue
-    std::deque<roll_call_responder> responders_; // the same, or none
+    std::deque<pause_watch> pauses_; // by queue
+    roll_calls roll_calls_;
 
     wake_up changed_;
     alarm_clock alarm_; // of the lifecycle

@@ -93,8 +93,7 @@ void worker::on_connection_event(const any_client_event& event) {
     if (const auto* lost = std::get_if<client_event::lost>(&event)) {
         for (pause_watch& each : pauses_)
             each.on_disconnected();
-        for (roll_call_responder& each : responders_)
-            each.stop_listening();
+        roll_calls_.stop_listening();
         driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)
@@ -114,12 +113,14 @@ void worker::on_channel_shortage(const error& refusal) {
                                     ? parse_refusal(*refusal.reason()).limit.value_or(needed)
                                     : needed;
     counter_.release();
-    if (limit < needed + responders_.size() || over_.has_made_room() || !watch_.is_connected())
-        std::ranges::for_each(responders_, &roll_call_responder::give_up_channel);
+    if (limit < needed + roll_calls_.size() || over_.has_made_room() || !watch_.is_connected())
+        roll_calls_.give_up_channels(scheduling::saturating_sub(limit, needed));
     advice what = advise(refusal, context_);
     what.problem += fmt::format(", and this worker needs {}", needed);
+    if (limit > needed + roll_calls_.size())
+        what.problem += " beside those of other connections";
     if (limit + 1 == needed && scheduler_.spare_one_consumer()) {
-        what.problem += ", so it runs one task fewer at a time";
+        what.problem += ", so two of its slots share one";
         driver_.call(&scheduling::scheduler::on_deadline);
     } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
         fail(

@@ -41,18 +41,18 @@ roll_call_responder::roll_call_responder(const service_context& context, pause_w
       id_(std::move(id)),
       tried_(context.executor) {}
 
-void roll_call_responder::give_up_channel() {
-    stop_listening();
-    if (!std::exchange(has_given_up_, true))
-        context_.log.warning_once("the broker allows no further channel; the worker keeps its "
-                                  "channels for tasks, so taskwire status does not see it");
+void roll_call_responder::set_channel_allowed(bool is_allowed) {
+    is_channel_allowed_ = is_allowed;
+    if (!is_allowed)
+        stop_listening();
+    wake();
 }
 
 asio::awaitable<void> roll_call_responder::run() {
     scheduling::backoff backoff{std::chrono::milliseconds{200}, std::chrono::seconds{30}};
-    while (may_listen()) {
+    while (!is_stopped() && !has_given_up_) {
         try {
-            if (context_.outages.is_connected())
+            if (may_listen() && context_.outages.is_connected())
                 co_await listen();
         } catch (const error& fault) {
             context_.over.make_room(fault);
@@ -70,11 +70,13 @@ asio::awaitable<void> roll_call_responder::run() {
         if (std::exchange(questions_, {}))
             backoff.reset();
         pause_.set_announced(false);
-        if (has_given_up_ && has_unused_queue_)
+        if (!may_listen() && !is_stopped() && std::exchange(has_unused_queue_, false))
             co_await delete_if_unused();
         on_tried();
         if (may_listen())
             co_await sleep_for(backoff.next());
+        else if (!has_given_up_)
+            co_await sleep();
     }
     on_tried();
 }

@@ -12,7 +12,7 @@
 namespace taskwire::tools::worker {
 
 /// Answers the roll calls of one queue. It listens on the main connection, and publishes its
-/// answers on the control connection. It gives up when tasks need its queue or its channel.
+/// answers on the control connection.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_call_responder : public service {
@@ -27,7 +27,7 @@ class roll_call_responder : public service {
     /// Call it when the connection is lost. The client would restore this consumer with those of
     /// the tasks, and a silent queue would hold that up.
     void stop_listening();
-    void give_up_channel();
+    void set_channel_allowed(bool is_allowed);
     /// Deletes its queue to make room for another. Returns false if it has none.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<bool> give_up_queue();
@@ -37,7 +37,7 @@ class roll_call_responder : public service {
     asio::awaitable<void> answer(delivery question);
     asio::awaitable<void> send_answers();
     asio::awaitable<void> delete_if_unused();
-    bool may_listen() const { return !is_stopped() && !has_given_up_; }
+    bool may_listen() const { return !is_stopped() && !has_given_up_ && is_channel_allowed_; }
     void on_tried();
 
     const service_context& context_;
@@ -51,6 +51,7 @@ class roll_call_responder : public service {
     bool has_tried_ = false;
     bool has_unused_queue_ = false; // it has declared the queue, but not consumed from it
     bool has_given_up_ = false;
+    bool is_channel_allowed_ = true;
 };
 
 } // namespace taskwire::tools::worker
