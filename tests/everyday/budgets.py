@@ -7,7 +7,7 @@ import re
 #   j  its slots                s  the seconds in which it did not wait for the site's network
 #   f  its failed attempts
 # A process gets the row of its subcommand, plus each "+" row that applies to it.
-# A worker's connections and channels follow edge-cases.md. The pace, a worker's unroutable messages, and the round
+# A worker's connections and channels follow reference.md. The pace, a worker's unroutable messages, and the round
 # trips of status, wait, delete and --exit-when-empty are targets. The other cells are measured costs with a margin,
 # and leave room for checking retry queues side by side.
 TABLE = """

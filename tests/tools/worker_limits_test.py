@@ -14,7 +14,7 @@ import pika
 import worker_support
 from worker_support import Gate, ProcessCase, WorkerCase, until
 
-# What a worker with two --jobs needs at most, as tools/docs/edge-cases.md says. The queues are those of a
+# What a worker with two --jobs needs at most, as tools/docs/reference.md says. The queues are those of a
 # work queue with one --retry, and of one without.
 SETUP = """
 Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy">>, All = <<".*">>,

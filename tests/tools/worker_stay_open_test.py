@@ -252,7 +252,7 @@ class Prefetch(StayOpenCase):
 
 
 class Misbehaviour(StayOpenCase):
-    """The table of mistakes in tools/docs/edge-cases.md."""
+    """The table of mistakes in tools/docs/reference.md."""
 
     def fails(self, error, *command):
         """The first of two tasks fails; so does the second, which shows that the child was replaced."""
