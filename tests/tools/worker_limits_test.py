@@ -97,6 +97,16 @@ class Limits(ProcessCase):
                   "--url", self.url_of(vhost="-roomy"), "shared"]
         until(lambda: f'"pid":{worker.pid}' in subprocess.check_output(status, text=True, timeout=60), "its answer")
 
+    def test_consumers_leave_the_last_shared_channel_for_retries(self):
+        url = self.url_of("-shared", "-roomy")
+        self.produce("last", *"1234", vhost="-roomy")
+        with pika.BlockingConnection(pika.URLParameters(url)) as other:
+            for _ in range(8):
+                other.channel()
+            _, err = self.work("-j", "4", "--retry", "1s", "--exit-when-empty", "last", "--shell",
+                               "[ $TASK_ATTEMPT = 2 ]", url=url)
+        self.assertIn("4 ok, 4 retried, 0 failed", err)
+
     def test_too_few_channels_for_the_jobs_end_it(self):
         _, err = self.work("-j", "4", "few", "true", url=self.url_of("-few"), expect=78)
         self.assertIn("no more than 2 channels, and this worker needs 5", err)

@@ -73,7 +73,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
                 continue;
             const bool is_surplus = left == 0 && (is_full || own.is_halted);
             const bool is_outdated =
-                (is_full || is_doubled(number)) && each.prefetch != prefetch_of(number);
+                (is_full || number == doubled_) && each.prefetch != prefetch_of(number);
             if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
                 cancel(number, room);
             else
@@ -112,23 +112,27 @@ bool consumer_set::is_usable(std::size_t consumer) const {
     return consumer - of.first < usable_count(consumers_[consumer].queue) && !is_lent;
 }
 
-bool consumer_set::spare_one() {
-    if (usable_count(0) < 2)
+bool consumer_set::spare_one(bool may_cost_slot) {
+    if (has_spared_one_ || usable_count(0) < 2)
         return false;
-    usable_count_max_ = usable_count(0) - 1;
-    return true;
+    // The last consumer then serves two slots. That needs a cancel, which a lone pinned consumer
+    // must not risk, and room for two tasks at once, which a rate does not give.
+    const std::size_t last = usable_count(0) - 2;
+    if ((last > 0 || pin_of(queues_.front().access) == nullptr) &&
+        options_.rate.interval.count() == 0)
+        doubled_ = last;
+    has_spared_one_ = doubled_ || may_cost_slot;
+    return has_spared_one_;
 }
 
-/// After spare_one(), the last consumer serves two slots. That needs a cancel, which a lone pinned
-/// consumer must not risk, and room for two tasks at once, which a rate does not give.
-bool consumer_set::is_doubled(std::size_t consumer) const {
-    return usable_count_max_ < options_.consumer_count && consumer + 1 == usable_count_max_ &&
-           (consumer > 0 || pin_of(queues_.front().access) == nullptr) && !options_.limits_starts();
+std::size_t consumer_set::usable_count(std::size_t queue) const {
+    const std::size_t count = consumers_of(queues_[queue].access).count;
+    return has_spared_one_ && count > 1 ? count - 1 : count;
 }
 
 std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
     const queue_access& access = queues_[consumers_[consumer].queue].access;
-    return consumers_of(access).prefetch * (is_doubled(consumer) ? 2 : 1);
+    return consumers_of(access).prefetch * (consumer == doubled_ ? 2 : 1);
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {

@@ -4,7 +4,6 @@
 #include <scheduler/action_queue.hpp>
 #include <scheduler/capacity.hpp>
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -26,10 +25,8 @@ class consumer_set {
     }
     /// Frees channels: until further notice, only a consumer that its queue needs is kept.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
-    bool spare_one();
-    std::size_t usable_count(std::size_t queue) const {
-        return std::min(consumers_of(queues_[queue].access).count, usable_count_max_);
-    }
+    bool spare_one(bool may_cost_slot);
+    std::size_t usable_count(std::size_t queue) const;
 
     /// Returns how many more tasks the consumer can receive; nothing if it has received too many.
     std::optional<std::size_t> on_delivery(std::size_t consumer);
@@ -85,7 +82,6 @@ class consumer_set {
 
     void plan_queue(std::size_t queue, const capacity& room, bool is_connected);
     bool is_usable(std::size_t consumer) const;
-    bool is_doubled(std::size_t consumer) const;
     std::size_t prefetch_of(std::size_t consumer) const;
     void cancel(std::size_t consumer, const capacity& room);
 
@@ -93,7 +89,8 @@ class consumer_set {
     action_queue& actions_;
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;
-    std::size_t usable_count_max_ = options_.consumer_count;
+    std::optional<std::size_t> doubled_; // see spare_one()
+    bool has_spared_one_ = false;
     bool is_lending_ = false;
 };
 

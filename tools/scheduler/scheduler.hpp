@@ -66,8 +66,8 @@ class scheduler {
     void lend_channel(bool is_lent, time_point now);
     /// How many channels it needs to take tasks from all queues.
     std::size_t channel_count() const;
-    /// Frees the channel of one consumer for good. Returns false unless the only queue has several.
-    bool spare_one_consumer() { return consumers_.spare_one(); }
+    /// Frees the channel of one consumer for good. Returns false if there is none to spare.
+    bool spare_one_consumer(bool may_cost_slot) { return consumers_.spare_one(may_cost_slot); }
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
     /// Takes no more tasks. Those that have not started go back, unless `runs_held_tasks`.

@@ -117,9 +117,12 @@ void worker::on_channel_shortage(const error& refusal) {
         roll_calls_.give_up_channels(scheduling::saturating_sub(limit, needed));
     advice what = advise(refusal, context_);
     what.problem += fmt::format(", and this worker needs {}", needed);
-    if (limit > needed + roll_calls_.size())
+    const bool is_shared = limit > needed + roll_calls_.size();
+    if (is_shared)
         what.problem += " beside those of other connections";
-    if (limit + 1 == needed && scheduler_.spare_one_consumer()) {
+    // If consumers took the last channel, no worker could publish a retry.
+    const bool may_take_last = limit + 1 == needed || (is_shared && !watch_.is_connected());
+    if (may_take_last && scheduler_.spare_one_consumer(!is_shared)) {
         what.problem += ", so two of its slots share one";
         driver_.call(&scheduling::scheduler::on_deadline);
     } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
