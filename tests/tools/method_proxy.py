@@ -15,6 +15,7 @@ class MethodProxy:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = url.replace(f":{broker.port}", f":{self.listener.getsockname()[1]}")
         self.fault = None
+        self.refuses = lambda which, frame: False  # then it drops the connection
         self.was_hit = threading.Event()
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
         self.connections = set()
@@ -53,6 +54,8 @@ class MethodProxy:
     def pass_requests(self, client, broker):
         hanging = set()
         for channel, which, frame in frames_of(client):
+            if self.refuses(which, frame):
+                return
             self.request_count += which is not None
             if which == CHANNEL_OPEN:
                 self.channels.add((client, channel))

@@ -13,6 +13,7 @@ import worker_support
 from admin_support import AdminCase
 from method_proxy import MethodProxy
 from run_ledger import RunLedger
+from scripted_broker import START_OK
 from worker_support import until
 
 SUFFIXES = (".shared-jobs", ".shared-jobs.waiting", ".shared-rate", ".shared-rate.waiting", ".shared-rate.starts")
@@ -94,6 +95,18 @@ class SharedLimits(AdminCase):
         self.channel.queue_delete(self.permits)
         self.hear(holder, "can be checked again")
         self.assertEqual(self.permit_count(), 1)
+
+    def test_a_permit_is_reclaimed_before_the_main_connection_is_back(self):
+        """A broker that shuts down refuses the permits' connection while the main one is still open."""
+        self.tasks(1)
+        gate, proxy = self.gate(), self.use_proxy()
+        proxy.refuses = lambda which, frame: which == START_OK and b"(permits)" in frame
+        worker = self.start_gated(gate)
+        gate.await_begun()
+        proxy.refuses = lambda which, frame: which == START_OK and b"(permits)" not in frame
+        proxy.reset_connections()
+        self.hear(worker, "--shared-jobs can be checked again")
+        until(lambda: self.permit_count() == 1, "the permit")
 
     def test_a_worker_that_cannot_check_the_limit_reports_it(self):
         gate, line = self.gate(), self.permits + ".waiting"

@@ -86,7 +86,8 @@ asio::awaitable<connection_ptr> connection_pool::connection_for(purpose use, sha
     slot& own = slot_of(use);
     const async_mutex::guard alone = co_await own.connecting.lock();
     // A connection of its own could take the only place from the one that is reconnecting.
-    if (own.shares_until && own.connection && own.connection->is_reconnecting())
+    if (own.shares_until && own.has_met_limit && own.connection &&
+        own.connection->is_reconnecting())
         throw error(failure{make_error_code(errc::connection_lost)});
     if (!is_current(use, own.connection) || (own.shares_until && rule == sharing::never))
         co_await connect_or_share(use, rule, nullptr);
@@ -114,6 +115,7 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
             if (is_login_refused(fault) && credentials_.on_refused(attempt->login, fault) &&
                 count == 1)
                 continue;
+            own.has_met_limit = kind_of(fault) == refusal_kind::connection_limit;
             const connection_ptr host = find_host(use);
             if (own.is_closed || (host && rule == sharing::never))
                 throw;
@@ -124,8 +126,7 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
                     own.on_sharing(fault);
                 co_return;
             }
-            if (kind_of(fault) != refusal_kind::connection_limit || retries_by_itself ||
-                count == connect_count_max)
+            if (!own.has_met_limit || retries_by_itself || count == connect_count_max)
                 throw;
         }
         co_await pause.wait_for(connect_pause);

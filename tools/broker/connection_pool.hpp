@@ -123,6 +123,7 @@ class connection_pool {
         asio::cancellation_signal abort;
         std::function<void(bool, std::string_view)> on_blocked;
         std::function<void(const error&)> on_sharing;
+        bool has_met_limit = false; // on connections, at its last refusal
         bool is_closed = false;
     };
 
