@@ -15,7 +15,7 @@ set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decode
     input/json_record_reader.cpp input/records.cpp)
 list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(crontab_parser cli/option_value.cpp encoding/text.cpp schedule/crontab.cpp schedule/history.cpp
-    schedule/recurrence.cpp schedule/zone.cpp
+    schedule/cron_expression.cpp schedule/recurrence.cpp schedule/zone.cpp
     units/duration.cpp units/number.cpp units/time_zone.cpp)
 list(TRANSFORM crontab_parser PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(task_format ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format)

@@ -148,8 +148,8 @@ taskwire_add_room(worker
     USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(schedule
-    SOURCES crontab.cpp driver.cpp entry_history.cpp history.cpp options.cpp planner.cpp
-        recurrence.cpp run.cpp run_log.cpp status.cpp turn.cpp zone.cpp
+    SOURCES cron_expression.cpp crontab.cpp driver.cpp entry_history.cpp history.cpp options.cpp
+        planner.cpp recurrence.cpp run.cpp run_log.cpp status.cpp turn.cpp zone.cpp
     USES taskwire_tools_broker taskwire_tools_health taskwire_tools_input)
 taskwire_add_room(check
     SOURCES help_text.cpp run.cpp

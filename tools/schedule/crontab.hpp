@@ -4,7 +4,7 @@
 
 #include <vector>
 
-/// The syntax of a schedule. *Errors*: the parsers throw usage_error, which names the field.
+/// Entries and their files. *Errors*: the parsers throw usage_error, which names the field.
 namespace taskwire::tools::schedule {
 
 struct entry {
