@@ -1,5 +1,5 @@
 """The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
-and texts for users have the field's vocabulary.
+the README shows the tutorial's code, and texts for users have the field's vocabulary.
 
 Usage: reference_test.py ROOT
 """
@@ -51,6 +51,24 @@ class Reference(unittest.TestCase):
     def test_each_queue_argument(self):
         self.assert_documented(in_sources(f"{TASK_FORMAT}/queue_plan.cpp", r'"(x-[a-z-]+)"'), 7,
                                "task-format.md", "Queues")
+
+
+class Readme(unittest.TestCase):
+    """package/install_test.py builds these blocks."""
+
+    def blocks(self, language, page="README.md"):
+        return re.findall(rf"^```{language}\n(.*?)^```", (TOOLS.parent / page).read_text(encoding="utf-8"), re.S | re.M)
+
+    def test_the_programs_are_the_tutorials_without_their_catch_blocks(self):
+        for name, shown in zip(("new_task", "worker"), self.blocks("cpp"), strict=True):
+            example = (TOOLS.parent / f"lib/examples/blocking_{name}.cpp").read_text(encoding="utf-8")
+            code = example[example.index("#include"):example.index(" catch (")]
+            self.assertEqual(shown, f"// {name}.cpp\n{code}\n".replace(" try {", " {").replace("\n\n", "\n"))
+
+    def test_the_cmake_lines_are_the_librarys(self):
+        shown = self.blocks("cmake")[0].replace("${name}", "app")
+        for line in self.blocks("cmake", "lib/README.md")[0].splitlines():
+            self.assertIn(line.partition("#")[0].strip(), shown)
 
 
 class Vocabulary(unittest.TestCase):

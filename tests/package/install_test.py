@@ -1,5 +1,6 @@
 """cmake --install: its components, a tree that is moved, another compiler, and the way back."""
 import os
+import re
 import shutil
 import unittest
 
@@ -32,6 +33,14 @@ class Install(PackageCase):
         run("clang++-19", "-std=c++20", "-DDOCTEST_CONFIG_IMPLEMENT_WITH_MAIN",
             SOURCE / "tests/released/v1/client.cpp", *flags, "-o", self.folder / "client")
         self.assertIn("Status: SUCCESS", run(self.folder / "client"))
+
+    def test_the_readmes_cmake_lines_build_its_programs(self):
+        readme = (SOURCE / "README.md").read_text()
+        for name, code in re.findall(r"```cpp\n// (\S+)\n(.*?)```", readme, re.S):
+            (self.folder / name).write_text(code)
+        (self.folder / "CMakeLists.txt").write_text(re.search(r"```cmake\n(.*?)```", readme, re.S)[1])
+        run("cmake", "-GNinja", "-B", "build", f"-DCMAKE_PREFIX_PATH={self.install('dev')}", cwd=self.folder)
+        run("ninja", "-C", self.folder / "build", "new_task", "worker")
 
     def test_a_plain_build_is_optimised_and_needs_nothing_of_developers(self):
         absent = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}=ON" for each in ("Python3", "pugixml", "doctest")]
