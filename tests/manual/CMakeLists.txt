@@ -11,5 +11,8 @@ set(applications ${python} ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py ${pr
 taskwire_add_test(manual.applications extra BROKER COMMAND ${applications} Python)
 taskwire_add_test(manual.applications-others extra GROUP release BROKER
     COMMAND ${applications} Others)
+taskwire_add_test(manual.monitoring extra BROKER
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py ${producer} ${worker}
+        ${broker_sh} ${broker_dir})
 taskwire_add_test(manual.reference fast
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/reference_test.py ${PROJECT_SOURCE_DIR})

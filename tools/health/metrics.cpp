@@ -68,6 +68,11 @@ std::string metrics::render(const gauges& now) const {
     const auto add = [&](std::string_view labels, auto value) {
         text += fmt::format("{}{} {}\n", name, labels, value);
     };
+    const auto add_counts = [&](auto member) {
+        for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+            if (const auto count = now.tasks[queue].*member)
+                add("{" + queues_[queue].label + "}", *count);
+    };
 
     begin("tasks_total", "counter", "Attempts that have ended, by their outcome.");
     for (std::size_t queue = 0; queue < queues_.size(); ++queue)
@@ -81,9 +86,11 @@ std::string metrics::render(const gauges& now) const {
     for (const tally& each : queues_)
         text += each.wait_times.render(name, each.label);
     begin("tasks_ready", "gauge", "Tasks in the queue that no worker has taken.");
-    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
-        if (const auto count = now.ready_tasks[queue])
-            add("{" + queues_[queue].label + "}", *count);
+    add_counts(&task_counts::ready);
+    begin("tasks_waiting", "gauge", "Retries and delayed tasks in the known retry queues.");
+    add_counts(&task_counts::waiting);
+    begin("tasks_failed", "gauge", "Tasks in the failed queue.");
+    add_counts(&task_counts::failed);
     begin("running", "gauge", "Slots that have a task or a batch.");
     add("", now.running);
     begin("slots", "gauge", "Commands that may run at a time.");

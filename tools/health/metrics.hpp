@@ -16,6 +16,13 @@ namespace taskwire::tools::health {
 /// `name="value"`, for a value without control characters.
 std::string format_label(const std::string& name, const std::string& value);
 
+/// The tasks of a work queue that are in the broker. An unknown count is empty.
+struct task_counts {
+    std::optional<std::uint64_t> ready = {};
+    std::optional<std::uint64_t> waiting = {};
+    std::optional<std::uint64_t> failed = {};
+};
+
 /// A worker at one moment.
 struct gauges {
     std::size_t running = 0;
@@ -23,8 +30,8 @@ struct gauges {
     std::chrono::duration<double> oldest_running{0};
     bool is_connected = false;
     bool is_ready = false;
-    std::vector<std::optional<std::uint32_t>> ready_tasks = {}; // by queue
-    std::optional<bool> is_shared_limit_reached = {};           // empty without such a limit
+    std::vector<task_counts> tasks = {};              // by queue
+    std::optional<bool> is_shared_limit_reached = {}; // empty without such a limit
 };
 
 /// A worker's counts in the text format of Prometheus. The queues are its only labels that vary.

@@ -46,7 +46,8 @@ struct work_queue {
     result_publisher results;
     lease_client leases;
     table consumer_arguments;
-    bool keeps_timeout = false; // it is not safe to ask the broker for a longer one
+    bool keeps_timeout = false;    // it is not safe to ask the broker for a longer one
+    bool has_failed_queue = false; // false also if the worker does not know
     std::uint64_t delivery_count = 0;
     std::optional<advice> loss = {}; // why the worker cannot read it; see queue_supervisor
     queue_traits traits = {};

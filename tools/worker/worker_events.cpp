@@ -45,6 +45,8 @@ void worker::on_event(const scheduling::task_event& what) {
         empty_check_.on_retried(what);
     if (what.kind == scheduling::event_kind::breaker_opened)
         asio::co_spawn(strand_, supervisor_.complete_traits(queue), escalate);
+    if (what.kind == scheduling::event_kind::kept)
+        queues_[queue].has_failed_queue = true;
     if (what.kind == scheduling::event_kind::command_unusable)
         fail({fmt::format("'{}': {}", options_.command.front(), what.error),
               "check the command; its tasks stay in the queue", exit_code::configuration});

@@ -12,6 +12,16 @@ namespace taskwire::tools::worker {
 
 namespace {
 
+bool requires_failed_queue(const worker_options& options) {
+    return options.shared.must_exist && options.runs_commands();
+}
+
+/// The tools create a failed queue before the work queue that names it.
+bool dead_letters_to(const table& arguments, const std::string& failed_queue) {
+    const auto target = arguments.find("x-dead-letter-routing-key");
+    return target && target->as_string() == failed_queue;
+}
+
 /// Of a queue that exists.
 asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_queue& queue,
                                                  const worker_options& options,
@@ -27,7 +37,7 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
             fmt::format("'{}' is a stream, which would deliver every task to every worker",
                         queue.name),
             "tasks need a quorum or a classic queue", exit_code::configuration};
-    if (!options.shared.must_exist || !options.runs_commands())
+    if (!requires_failed_queue(options))
         co_return std::nullopt;
     const bool has_failed_queue = co_await may_exist(on, queue.failed);
     if (has_failed_queue)
@@ -62,7 +72,7 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
     co_return found;
 }
 
-asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,
+asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
                                      const worker_options& options, reporter& say) {
     const client on = over.main();
     const table server = co_await on.server_properties();
@@ -87,6 +97,8 @@ asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,
         say.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue.name,
                              queue.failed));
     }
+    queue.has_failed_queue = !is_there || dead_letters_to(found.arguments, queue.failed) ||
+                             requires_failed_queue(options);
     co_await bind_queue(on, queue.name, bindings);
     co_return found;
 }

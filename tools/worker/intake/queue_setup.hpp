@@ -22,8 +22,9 @@ asio::awaitable<queue_inspection> inspect(connections& over, const work_queue& q
                                           const worker_options& options, bool needs_all);
 
 /// Creates the queue if it is missing and may be created, and adds its bindings. Warns of a broker
-/// that can lose retries. Safe to repeat. *Errors*: throws taskwire::error.
-asio::awaitable<setup_result> set_up(connections& over, const work_queue& queue,
+/// that can lose retries. Notes whether the failed queue exists. Safe to repeat.
+/// *Errors*: throws taskwire::error.
+asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
                                      const worker_options& options, reporter& say);
 
 } // namespace taskwire::tools::worker

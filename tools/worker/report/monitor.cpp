@@ -31,7 +31,7 @@ bool is_about_commands(scheduling::event_kind which) {
 
 } // namespace
 
-monitor::monitor(const service_context& context, const queue_sampler& samples,
+monitor::monitor(const service_context& context, queue_sampler& samples,
                  const std::deque<shared_limit>& limits)
     : service(context.executor),
       context_(context),
@@ -233,7 +233,7 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     return {};
 }
 
-health::response monitor::respond(const health::request& asked) const {
+health::response monitor::respond(const health::request& asked) {
     const std::string_view path = asked.endpoint();
     if (path == "/live" || path == "/ready") {
         const std::string problem = path == "/live" ? why_not_live() : why_not_ready();
@@ -247,9 +247,9 @@ health::response monitor::respond(const health::request& asked) const {
                          .oldest_running = now - std::min(now, context_.tasks.oldest_start()),
                          .is_connected = context_.outages.is_connected(),
                          .is_ready = why_not_ready().empty()};
+    samples_.on_scraped();
     for (const work_queue& each : context_.queues)
-        state.ready_tasks.push_back(state.is_connected ? samples_.ready(each.number)
-                                                       : std::nullopt);
+        state.tasks.push_back(samples_.counts(each.number));
     if (!limits_.empty())
         state.is_shared_limit_reached = std::ranges::any_of(limits_, &shared_limit::is_reached);
     return {200, metrics_.render(state)};

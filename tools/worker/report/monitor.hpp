@@ -24,7 +24,7 @@ namespace taskwire::tools::worker {
 class monitor : public service {
   public:
     /// *Errors*: throws usage_error if it cannot listen.
-    monitor(const service_context& context, const queue_sampler& samples,
+    monitor(const service_context& context, queue_sampler& samples,
             const std::deque<shared_limit>& limits);
     monitor(const monitor&) = delete;
     monitor& operator=(const monitor&) = delete;
@@ -59,13 +59,13 @@ class monitor : public service {
     std::string why_not_live() const;
     /// `only_for`: a queue, which the pause or the breaker of another does not affect.
     std::string why_not_ready(std::optional<std::size_t> only_for = {}) const;
-    health::response respond(const health::request& asked) const;
+    health::response respond(const health::request& asked);
     void report();
 
     const service_context& context_;
     const worker_options& options_;
     reporter& say_;
-    const queue_sampler& samples_;
+    queue_sampler& samples_;
     const std::deque<shared_limit>& limits_;
     statistics counts_;
     health::metrics metrics_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <health/metrics.hpp>
 #include <health/queue_health.hpp>
 #include <worker/services/service.hpp>
 #include <worker/services/service_context.hpp>
@@ -7,12 +8,15 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace taskwire::tools::worker {
 
-/// Reads the counts of the work queues every few seconds, for --health and the status line.
+/// Reads the counts of the work queues every few seconds, for --health and the status line. From
+/// the first scrape on, it also counts their retry and failed queues, but only those that are known
+/// to exist, because the broker logs a question about a missing queue as an error.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_sampler : public service {
@@ -27,12 +31,28 @@ class queue_sampler : public service {
     std::optional<std::uint32_t> ready(std::size_t queue) const {
         return queues_[queue].ready(clock::now());
     }
+    /// All are unknown while ready() is, or the connection is down.
+    health::task_counts counts(std::size_t queue) const;
+    void on_scraped() { is_scraped_ = true; }
 
   private:
+    struct related_counts {
+        std::optional<std::uint64_t> waiting = {};
+        std::optional<std::uint64_t> failed = {};
+        clock::time_point due_at = {};
+    };
+
     asio::awaitable<void> sample(const work_queue& queue);
+    asio::awaitable<void> sample_related();
+    asio::awaitable<std::optional<std::uint64_t>> count_waiting(retry_monitor& retries);
+    asio::awaitable<std::optional<std::uint64_t>> count_failed(work_queue& queue);
+    asio::awaitable<queue_answer> count_related(std::string name);
 
     const service_context& context_;
     std::vector<health::queue_health> queues_;
+    std::vector<related_counts> related_;
+    std::set<std::string> forbidden_queues_;
+    bool is_scraped_ = false;
 };
 
 } // namespace taskwire::tools::worker

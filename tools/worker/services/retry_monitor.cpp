@@ -47,6 +47,19 @@ retry_monitor::retry_queue& retry_monitor::entry_for(const std::string& name) {
     return queues_.emplace_back(retry_queue{time, name});
 }
 
+std::vector<std::string> retry_monitor::known_queues() const {
+    std::vector<std::string> names;
+    for (const retry_queue& each : queues_)
+        if (!each.is_missing)
+            names.push_back(each.name);
+    return names;
+}
+
+void retry_monitor::forget(const std::string& name) {
+    entry_for(name).is_missing = true;
+    on_missing(name);
+}
+
 asio::awaitable<void> retry_monitor::run() {
     while (!is_stopped() && !is_forbidden_) {
         check_at_ = next_check_at();

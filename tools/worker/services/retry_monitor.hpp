@@ -41,6 +41,11 @@ class retry_monitor : public service {
     /// True if tasks of this worker have vanished while they waited.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
+    /// The retry queues that this worker has used or seen.
+    std::vector<std::string> known_queues() const;
+    /// Like on_missing(), and the queue is not asked about until it is used again.
+    void forget(const std::string& name);
+
   private:
     struct retry_queue {
         std::chrono::milliseconds time;
