@@ -141,11 +141,11 @@ taskwire_add_room(worker
         runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
         runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
         runners/verdict.cpp
-        services/empty_check.cpp services/expected_retries.cpp services/pause_watch.cpp
+        services/empty_check.cpp services/pause_watch.cpp
         services/queue_counter.cpp services/queue_sampler.cpp services/queue_supervisor.cpp
         services/retry_monitor.cpp services/roll_call_responder.cpp
         services/permit_client.cpp services/roll_calls.cpp services/shared_limit.cpp
-    USES taskwire_tools_broker taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
+    USES taskwire_tools_status taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)
 taskwire_add_room(schedule
     SOURCES crontab.cpp driver.cpp entry_history.cpp history.cpp options.cpp planner.cpp

@@ -46,7 +46,7 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
-    event_text_test.cpp expected_retries_test.cpp file_name_test.cpp finished_tasks_test.cpp
+    event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
     header_scaling_test.cpp
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp

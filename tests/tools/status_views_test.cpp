@@ -136,6 +136,21 @@ TEST_CASE("work is done when three empty samples agree") {
     CHECK_FALSE(is_done_after([](queue_status& of) { of.silent_workers = 1; }));
 }
 
+TEST_CASE("a missing task is hidden only if its queue may have rejected it, and not for ever") {
+    hidden_tasks hidden;
+    const hidden_tasks::time_point now;
+    hidden.add(1, false, now);
+    CHECK(hidden.size() == 0);
+    hidden.add(2, true, now);
+    hidden.add(3, false, now);
+    CHECK(hidden.size() == 2);
+    hidden.add(1, true, now + 3min);
+    hidden.add(1, false, now + 6min);
+    CHECK(hidden.size() == 1);
+    CHECK_FALSE(hidden.is_overdue(now + 6min));
+    CHECK(hidden.is_overdue(now + 7min));
+}
+
 TEST_CASE("tasks are hidden if they vanish as they come due behind a backlog") {
     hidden_tasks hidden;
     hidden_tasks::time_point now;
@@ -144,7 +159,8 @@ TEST_CASE("tasks are hidden if they vanish as they come due behind a backlog") {
         queue.waiting = waiting;
         hidden.add(queue, now);
         hidden.add(queue, now);
-        return hidden.add(queue, now);
+        hidden.add(queue, now);
+        return hidden.size();
     };
     CHECK(count_after(2, 5, 0) == 0);
     CHECK(count_after(0, 4, 0) == 0); // purged with the backlog

@@ -235,6 +235,17 @@ class Endings(SideJobCase):
         gate.let_go()
         self.assertNotIn("full or unavailable", self.finish(first, 0)[1])
 
+    def test_a_retry_that_another_client_has_fetched_from_a_backlog_is_not_awaited(self):
+        gate = self.gate()
+        self.produce("fails", "slow", "backlog")
+        worker = self.start("--exit-when-empty", "--retry", "1s", self.queue, "--shell",
+                            f'[ "$(cat)" = slow ] && {{ {gate.shell()}; }}')
+        gate.await_begun()
+        self.until_count(2)
+        self.assertEqual(self.bodies(self.queue), ["backlog", "fails"])
+        gate.let_go()
+        self.assertNotIn("full or unavailable", self.finish(worker, 0)[1])
+
     def test_prefetched_tasks_that_never_started_do_not_fail_as_crashes(self):
         gate = self.gate()
         self.produce(*"abcdef")

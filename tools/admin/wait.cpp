@@ -160,9 +160,8 @@ class waiter {
 
     void await_hidden_tasks() {
         for (const status::queue_status& each : queues_) {
-            const bool has_hidden =
-                hidden_[each.queue].add(each, std::chrono::steady_clock::now()) > 0;
-            if (!has_hidden || !completion_.is_empty())
+            hidden_[each.queue].add(each, std::chrono::steady_clock::now());
+            if (hidden_[each.queue].size() == 0 || !completion_.is_empty())
                 continue;
             completion_.reset();
             session_.log().warning_once(fmt::format(

@@ -11,6 +11,10 @@ namespace taskwire::tools::worker {
 
 namespace {
 
+constexpr std::size_t followed_retry_count_max = 10'000;
+constexpr std::chrono::seconds sampling_lead{1};
+constexpr std::chrono::milliseconds sampling_pause{250};
+
 advice advise_on_check(const work_queue& queue, const error& refusal) {
     return {"cannot check whether tasks are left: " + advise(refusal, queue.context).problem,
             fmt::format("to print the required permissions: taskwire topology --print ctl {}",
@@ -21,41 +25,68 @@ advice advise_on_check(const work_queue& queue, const error& refusal) {
 } // namespace
 
 empty_check::empty_check(const service_context& context)
-    : service(context.executor), context_(context), expected_(context.queues.size()) {}
+    : service(context.executor), context_(context), retries_(context.queues.size()) {}
 
 // --- retries that the broker holds back
 
+empty_check::clock::time_point empty_check::own_retries::needs_samples_from() const {
+    auto result = clock::time_point::max();
+    for (const auto& each : due_by_attempt)
+        result = std::min(result, each.second - sampling_lead);
+    return result;
+}
+
+/// The previous sample decides, because a retry that has just returned looks like a backlog.
+void empty_check::own_retries::on_sample(bool may_reject_now, bool is_shared) {
+    const auto now = clock::now();
+    const auto horizon = is_shared ? now + sampling_lead : now;
+    const auto is_due = [horizon](const auto& each) { return each.second <= horizon; };
+    const auto missing = is_shared ? 0 : std::ranges::count_if(due_by_attempt, is_due);
+    const bool may_have_rejected =
+        std::exchange(may_reject, may_reject_now).value_or(may_reject_now);
+    hidden.add(static_cast<std::uint64_t>(missing), may_have_rejected, now);
+    if (is_shared)
+        total = 0;
+    if (hidden.size() == 0)
+        std::erase_if(due_by_attempt, is_due);
+}
+
 void empty_check::on_retried(const scheduling::task_event& retried) {
-    expected_[retried.queue.value_or(0)].add(retried.task_id, retried.count,
-                                             clock::now() + retried.time);
+    own_retries& own = retries_[retried.queue.value_or(0)];
+    if (own.due_by_attempt.empty())
+        own.may_reject.reset();
+    if (own.due_by_attempt.size() < followed_retry_count_max)
+        own.due_by_attempt.emplace(std::pair(retried.task_id, retried.count),
+                                   clock::now() + retried.time);
     if (!std::exchange(is_watching_, true))
         wake();
 }
 
 void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& task) {
-    if (task.identity.attempt > 1)
-        expected_[queue].on_delivery(task.id, task.identity.attempt);
+    if (task.identity.attempt > 1) // it removes one; several tasks can have the same id
+        retries_[queue].due_by_attempt.extract({task.id, task.identity.attempt});
 }
 
 asio::awaitable<void> empty_check::run() {
     while (!is_stopped()) {
         for (const work_queue& each : context_.queues)
             if (context_.outages.is_connected() &&
-                expected_[each.number].needs_samples_from() <= clock::now())
+                retries_[each.number].needs_samples_from() <= clock::now())
                 co_await sample(each);
         auto next = clock::time_point::max();
-        for (const expected_retries& each : expected_)
+        for (const own_retries& each : retries_)
             next = std::min(next, each.needs_samples_from());
         is_watching_ = next <= clock::now();
-        co_await sleep_until(is_watching_ ? clock::now() + expected_retries::sample_interval
-                                          : next);
+        co_await sleep_until(is_watching_ ? clock::now() + sampling_pause : next);
     }
 }
 
+/// The ready tasks and this worker's deliveries add up to a number that shrinks only if somebody
+/// else takes a task.
 asio::awaitable<void> empty_check::sample(const work_queue& queue) {
-    expected_retries& expected = expected_[queue.number];
+    own_retries& retries = retries_[queue.number];
     if (queue.loss || context_.outages.awaits_queue(queue.name))
-        co_return expected.on_sample(std::nullopt, clock::now());
+        co_return retries.on_sample(true, false);
     const std::uint64_t delivered = queue.delivery_count;
     try {
         const queue_counts counts = co_await context_.counter.read(queue.name);
@@ -63,25 +94,26 @@ asio::awaitable<void> empty_check::sample(const work_queue& queue) {
                                 context_.intake.lingering_consumer_count(queue.number);
         const std::size_t on_the_way = scheduling::saturating_sub(
             context_.tasks.options().prefetch, context_.tasks.held_tasks().size());
-        expected.on_sample(
-            {{counts.ready, delivered, queue.delivery_count + on_the_way, counts.consumers > own}},
-            clock::now());
+        const bool has_shrunk = counts.ready + queue.delivery_count + on_the_way < retries.total;
+        retries.on_sample(counts.ready > 0, has_shrunk || counts.consumers > own);
+        retries.total = std::max(retries.total, counts.ready + delivered);
     } catch (const error& fault) {
         if (is_away(fault))
-            expected.on_sample(std::nullopt, clock::now());
+            retries.on_sample(true, false);
     }
 }
 
 /// Call it when the queue is empty, and no delivery is on its way.
 bool empty_check::are_retries_back(const work_queue& queue) {
-    expected_retries& expected = expected_[queue.number];
-    expected.on_sample({{0, queue.delivery_count, queue.delivery_count}}, clock::now());
-    const std::size_t count = expected.held_back_count(clock::now());
+    own_retries& retries = retries_[queue.number];
+    retries.on_sample(false, queue.delivery_count < retries.total);
+    const std::uint64_t count = retries.hidden.size();
     if (count == 0)
         return true;
     const std::string which =
         count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
-    if (expected.give_up(clock::now()) > 0) {
+    if (retries.hidden.is_overdue(clock::now())) {
+        retries = {};
         context_.log.error(
             fmt::format("{} due for a retry, but did not return to the queue", which),
             "to check the queues: rabbitmqctl list_queues name messages");

@@ -1,17 +1,18 @@
 #pragma once
 
-#include <worker/services/expected_retries.hpp>
+#include <status/hidden_tasks.hpp>
 #include <worker/services/service.hpp>
 #include <worker/services/service_context.hpp>
 
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <vector>
 
 namespace taskwire::tools::worker {
 
 /// Finds out for --exit-when-empty whether any task is left. As a service, it samples the queues
-/// while this worker's retries are due; see expected_retries.
+/// while this worker's retries are due; see status::hidden_tasks.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class empty_check : public service {
@@ -34,14 +35,26 @@ class empty_check : public service {
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
+    /// The tasks of one queue that have failed in this worker, and have not come back to it.
+    struct own_retries {
+        std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
+        status::hidden_tasks hidden;
+        std::uint64_t total = 0;        // of ready tasks and this worker's deliveries, at least
+        std::optional<bool> may_reject; // the queue, at the previous sample
+
+        clock::time_point needs_samples_from() const;
+        /// If the queue `is_shared`, other workers may get the tasks that are due or nearly so.
+        void on_sample(bool may_reject_now, bool is_shared);
+    };
+
     asio::awaitable<void> sample(const work_queue& queue);
     asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
     asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
     bool are_retries_back(const work_queue& queue);
 
     const service_context& context_;
-    std::vector<expected_retries> expected_; // by queue
-    bool is_watching_ = false;               // run() wakes by itself
+    std::vector<own_retries> retries_; // by queue
+    bool is_watching_ = false;         // run() wakes by itself
     bool has_lost_tasks_ = false;
 };
 
