@@ -134,6 +134,9 @@ bool empty_check::are_retries_back(const work_queue& queue) {
 asio::awaitable<empty_check::finding> empty_check::check() {
     enum class step { work_queue, retry_queues, proof, held_back };
     finding result;
+    const auto may_be_moving = [](const work_queue& each) { return each.retries.may_be_moving(); };
+    if (std::ranges::any_of(context_.queues, may_be_moving))
+        co_return result;
     for (const step next : {step::work_queue, step::retry_queues, step::proof, step::held_back}) {
         for (work_queue& each : context_.queues) {
             if (each.loss)

@@ -129,11 +129,7 @@ void retry_monitor::on_missing(const std::string& name) {
                "this policy keeps it from expiring: " + policy_);
 }
 
-/// It searches for further queues only once, and so as late as it can.
-asio::awaitable<bool> retry_monitor::are_empty() {
-    const bool are_known_empty = co_await are_known_queues_empty();
-    if (!are_known_empty || has_searched_)
-        co_return are_known_empty;
+asio::awaitable<void> retry_monitor::find_other_queues() {
     const broker_version version = co_await counter_.version();
     const std::vector<std::string> names = retry_queues_of(queue_, delays_, version);
     const queue_answers found = co_await counter_.survey_side_by_side(names);
@@ -141,26 +137,28 @@ asio::awaitable<bool> retry_monitor::are_empty() {
         if (!is_missing_in(found, name))
             entry_for(name);
     has_searched_ = true;
-    const bool are_all_empty = co_await are_known_queues_empty();
-    co_return are_all_empty;
 }
 
-asio::awaitable<bool> retry_monitor::are_known_queues_empty() {
-    for (retry_queue& each : queues_) {
+/// It searches for other queues only once, and so as late as it can.
+asio::awaitable<bool> retry_monitor::are_empty() {
+    for (std::size_t at = 0;; ++at) {
+        if (at == queues_.size() && !has_searched_)
+            co_await find_other_queues();
+        if (at == queues_.size())
+            co_return !may_be_moving();
+        retry_queue& each = *std::next(queues_.begin(), static_cast<std::ptrdiff_t>(at));
         if (each.is_missing)
             continue;
         const bool has_none = co_await is_empty(each);
-        if (!has_none) {
-            if (each.failure_count == 0 && each.time >= long_wait) {
-                log_.warning_once(
-                    fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
-                                "'{}'; --exit-when-idle would not wait for them",
-                                each.name));
-            }
-            co_return false;
-        }
+        if (has_none)
+            continue;
+        if (each.failure_count == 0 && each.time >= long_wait)
+            log_.warning_once(
+                fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
+                            "'{}'; --exit-when-idle would not wait for them",
+                            each.name));
+        co_return false;
     }
-    co_return clock::now() >= moving_until_;
 }
 
 /// Shortly before a task is due, because later nobody can tell whether it was lost. A queue that
@@ -180,7 +178,7 @@ retry_monitor::clock::time_point retry_monitor::next_check_at() const {
 asio::awaitable<void> retry_monitor::check() {
     try {
         for (retry_queue& each : queues_)
-            if (!each.is_missing)
+            if (!each.is_missing && !(is_stopped() && each.due_times.empty()))
                 co_await is_empty(each);
     } catch (const error& refusal) {
         log_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));

@@ -27,7 +27,7 @@ class retry_monitor : public service {
 
     asio::awaitable<void> run();
     /// Asks only about queues that were seen or used, because the broker logs a missing one as an
-    /// error.
+    /// error. After the stop, only those with tasks of this worker matter.
     asio::awaitable<void> check();
 
     /// That retry queue has confirmed a task of this worker, which waits for `at_least` so long.
@@ -35,8 +35,10 @@ class retry_monitor : public service {
     /// That retry queue has been deleted.
     void on_missing(const std::string& name);
 
-    /// True if no task waits in a retry queue or is on its way back: for a moment the broker shows
-    /// such a task in neither queue. *Errors*: throws taskwire::error.
+    /// True if a task may be on its way back: for a moment the broker shows it in neither queue.
+    bool may_be_moving() const { return clock::now() < moving_until_; }
+    /// True if no task waits in a retry queue or is on its way back. *Errors*: throws
+    /// taskwire::error.
     asio::awaitable<bool> are_empty();
     /// True if tasks of this worker have vanished while they waited.
     bool has_lost_tasks() const { return has_lost_tasks_; }
@@ -55,7 +57,7 @@ class retry_monitor : public service {
     asio::awaitable<bool> is_empty(retry_queue& which);
     asio::awaitable<void> renew(retry_queue& which, bool has_tasks);
     retry_queue& entry_for(const std::string& name);
-    asio::awaitable<bool> are_known_queues_empty();
+    asio::awaitable<void> find_other_queues();
 
     queue_counter& counter_;
     const connection_watch& outages_;
