@@ -65,6 +65,11 @@ TEST_CASE_FIXTURE(silent_queue, "without evidence, a missing task gets the whole
         CHECK_FALSE(is_lost_after(minutes{30}));
         queue.ready = 0;
     }
+    SUBCASE("if a worker without --reply has received too few tasks of this producer") {
+        const worker_report worker{.id = "w", .unanswered = {{"ours", 1}, {"other", 9}}};
+        detector.count_unanswered(worker, "q.reply.ours");
+        detector.count_unanswered(worker, "q.reply.ours");
+    }
     SUBCASE("if too few tasks have failed") {
         queue.failed_queues["q.failed"] = 6;
     }
@@ -97,6 +102,10 @@ TEST_CASE_FIXTURE(silent_queue, "evidence ends the grace time") {
     CHECK_FALSE(is_lost_after({}));
     SUBCASE("the queue was deleted") {
         queue.state = status::queue_state::missing;
+    }
+    SUBCASE("workers without --reply have received them, and have left") {
+        for (const char* id : {"v", "w"})
+            detector.count_unanswered({.id = id, .unanswered = {{"ours", 1}}}, "q.reply.ours");
     }
     SUBCASE("the failed queue has grown") {
         queue.failed_queues["q.failed"] = 7;

@@ -45,7 +45,7 @@ class Lost(QuorumCase):
     def test_a_worker_without_reply_ends_the_wait_within_three_connections(self):
         self.broker = self.add_user('<<"max-connections">> => 3', ".*")
         self.start(self.queue, "true")
-        self.assertIn("lacks --reply", self.wait("--wait-grace", "1s", "a", expect=75)[1])
+        self.assertIn("without --reply has run them", self.wait("a", expect=75)[1])
 
 
 class NotLost(QuorumCase):

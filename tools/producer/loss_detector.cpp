@@ -9,7 +9,7 @@ namespace {
 
 std::string likely_cause(const status::queue_status& queue) {
     if (std::ranges::any_of(queue.workers, [](const auto& each) { return each.replies == false; }))
-        return "a worker without --reply has probably run them";
+        return "a worker without --reply may have run them, or they were moved or purged";
     return std::string("the workers may lack --reply, or the tasks were moved or purged") +
            (queue.is_complete() ? "" : ", or wait for an unusual retry delay");
 }
@@ -36,26 +36,40 @@ loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint6
         return {why.empty() ? kind::pending : kind::unknown, std::move(why)};
     }
     const bool may_be_leased = has_seen_other_consumer_ && !queue.is_complete();
-    const bool is_over =
-        is_deleted || have_failed || (!may_be_leased && grace_end_ && now >= *grace_end_);
+    const bool are_unanswered = !may_be_leased && unanswered_count_ >= awaited;
+    const bool is_over = is_deleted || have_failed || are_unanswered ||
+                         (!may_be_leased && grace_end_ && now >= *grace_end_);
     if (is_over && std::exchange(is_in_grace_, false))
         completion_.reset(); // those samples were light
     if (!completion_.is_done())
         return {kind::checking};
     if (is_deleted)
         return {kind::lost, "the queue was deleted"};
+    if (is_over)
+        unanswered_count_ = 0;
     if (have_failed) {
         explained_count_ += awaited;
         return {kind::lost,
                 "the failed queue has grown by as many tasks; they may have expired, or "
                 "exceeded a delivery or length limit; see taskwire failed"};
     }
+    if (are_unanswered)
+        return {kind::lost, "a worker without --reply has run them; give all workers --reply"};
     grace_end_ = grace_end_.value_or(now + grace_);
     is_in_grace_ = true;
     if (may_be_leased)
         return {kind::unknown,
-                "a worker that does not answer the roll call may have leased a task"};
+                "a worker that does not answer the roll call may have leased a task, or may "
+                "lack --reply (see --api-url and --wait-timeout)"};
     return {is_over ? kind::lost : kind::missing, likely_cause(queue)};
+}
+
+void loss_detector::count_unanswered(const worker_report& worker, const std::string& reply_queue) {
+    const auto found = worker.unanswered.find(reply_queue_key(reply_queue));
+    if (found == worker.unanswered.end())
+        return;
+    const std::uint64_t before = std::exchange(reported_[worker.id + reply_queue], found->second);
+    unanswered_count_ += found->second - std::min(found->second, before);
 }
 
 void loss_detector::reset() {

@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -13,8 +14,8 @@ namespace taskwire::tools::producer {
 ///
 /// They are missing when the queue's work is done, by the rule of `taskwire wait`. They may still
 /// be in a place that the producer cannot see. So they are lost only if the queue was deleted, if
-/// the failed queue has grown by their number, or if the queue stays empty for the grace time.
-/// *Thread safety*: none.
+/// the failed queue has grown by their number, if workers without --reply have received as many
+/// tasks of this producer, or if the queue stays empty for the grace time. *Thread safety*: none.
 class loss_detector {
   public:
     using time_point = std::chrono::steady_clock::time_point;
@@ -37,6 +38,8 @@ class loss_detector {
     void set_baseline(const std::string& queue, std::uint64_t length) { baseline_[queue] = length; }
     /// `queue` is without the running tasks of other producers.
     verdict add(status::queue_status queue, std::uint64_t awaited, time_point now);
+    /// Call it for each answer to a roll call, before add().
+    void count_unanswered(const worker_report& worker, const std::string& reply_queue);
     void on_failed_result() { ++explained_count_; }
     /// Earlier samples prove nothing any more.
     void reset();
@@ -50,7 +53,9 @@ class loss_detector {
     std::optional<time_point> grace_end_;
     bool is_in_grace_ = false;
     status::queue_lengths baseline_;
-    std::uint64_t explained_count_ = 0; // of failed tasks that are not awaited any more
+    std::uint64_t explained_count_ = 0;             // of failed tasks that are not awaited any more
+    std::map<std::string, std::uint64_t> reported_; // unanswered tasks, by worker and reply queue
+    std::uint64_t unanswered_count_ = 0;            // of those that are still awaited
     bool has_seen_other_consumer_ = false;
 };
 

@@ -39,7 +39,11 @@ class reply_consumer {
 
     /// False until a reply queue is available for the next task.
     bool prepare() const { return queues_->prepare(); }
-    const std::string& queue_for(std::uint64_t task) { return queues_->assign(task)->name; }
+    const std::string& queue_for(std::uint64_t task) {
+        latest_queue_ = queues_->assign(task)->name;
+        return latest_queue_;
+    }
+    const std::string& latest_queue() const { return latest_queue_; }
     /// False also while the node of a reply queue is down.
     bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
 
@@ -73,6 +77,7 @@ class reply_consumer {
     client_options how_;
     client client_;
     std::shared_ptr<reply_queues> queues_;
+    std::string latest_queue_;
     wake_up changed_;
     std::map<std::string, time_point> unavailable_since_; // by queue
     std::optional<advice> obstacle_;

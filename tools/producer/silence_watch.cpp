@@ -161,6 +161,8 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
         const std::vector<status::queue_status> found = co_await reader_.read(names, how);
         consumers_ = found.front().consumers;
         explain_silence(found.front());
+        for (const worker_report& each : found.front().workers)
+            detector_.count_unanswered(each, replies_.latest_queue());
         if (how == status::rigor::exhaustive) {
             const bool is_drained = co_await replies_.is_drained();
             if (!is_drained)

@@ -69,6 +69,11 @@ std::optional<bool> pause_in_question(std::string_view question) {
     return value.is_boolean() ? std::optional(value.get<bool>()) : std::nullopt;
 }
 
+std::string reply_queue_key(std::string_view reply_queue) {
+    constexpr std::size_t key_size = 23;
+    return printable(reply_queue.substr(reply_queue.rfind('.') + 1, key_size));
+}
+
 nlohmann::ordered_json to_json(const worker_report& report) {
     using object = nlohmann::ordered_json;
     object tasks = object::array();
@@ -96,6 +101,7 @@ nlohmann::ordered_json to_json(const worker_report& report) {
             {"oldest_tasks", std::move(tasks)},
             {"retry_delays_ms", std::move(delays)},
             {"replies", report.replies ? object(*report.replies) : object()},
+            {"unanswered", report.unanswered},
             {"failed_queue", report.failed_queue},
             {"lease_queues", report.lease_queues}};
 }
@@ -125,6 +131,9 @@ std::optional<worker_report> parse_report(std::string_view answer) {
         return std::nullopt;
     if (const nlohmann::json& replies = member_of(all, "replies"); replies.is_boolean())
         result.replies = replies.get<bool>();
+    for (const auto& each : member_of(all, "unanswered").items())
+        if (each.value().is_number() && result.unanswered.size() < worker_report::task_count_max)
+            result.unanswered[reply_queue_key(each.key())] = bounded_number(each.value());
     for (const nlohmann::json& each : member_of(all, "oldest_tasks"))
         if (result.oldest_tasks.size() < worker_report::task_count_max)
             result.oldest_tasks.push_back(

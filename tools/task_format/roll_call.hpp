@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +29,9 @@ std::string pause_marker_of(const std::string& queue);
 /// `is_paused`: as the asker has found it. A worker that disagrees checks the marker first.
 std::string make_question(std::optional<bool> is_paused);
 std::optional<bool> pause_in_question(std::string_view question);
+
+/// The start of a reply queue's UUID, which sorts by age. The whole name would let others read it.
+std::string reply_queue_key(std::string_view reply_queue);
 
 /// One worker, with its counts for one queue. It has no bodies, commands or URLs.
 struct worker_report {
@@ -59,6 +63,8 @@ struct worker_report {
     std::vector<std::string> lease_queues = {};
     std::string waiting_for = {};     // the option of a shared limit that is reached, or ""
     std::optional<bool> replies = {}; // it has --reply; older workers do not say
+    /// Without --reply: how many tasks it has received for each recent reply_queue_key().
+    std::map<std::string, std::uint64_t> unanswered = {};
 };
 
 nlohmann::ordered_json to_json(const worker_report& report);

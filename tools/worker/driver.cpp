@@ -279,13 +279,16 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
         scheduler_.options().batch_size > 1 &&
         std::visit([&](const auto& each) { return each.fits_batch(*message); }, runner_);
     facts.wants_reply = wants_reply(options_, *message);
+    const std::string_view reply_to = message->properties().reply_to.value_or("");
     if (facts.wants_reply)
-        facts.reply_address =
-            std::hash<std::string_view>{}(message->properties().reply_to.value_or(""));
-    if (!options_.replies && traits_.identifies_tasks &&
-        is_reply_queue(message->properties().reply_to.value_or("")))
-        log_.warning_once(
-            "a producer is waiting for the results of these tasks, but this worker lacks --reply");
+        facts.reply_address = std::hash<std::string_view>{}(reply_to);
+    if (!options_.replies && is_reply_queue(reply_to)) {
+        if (facts.identity.attempt <= 1 && !facts.is_again)
+            queue.count_unanswered(reply_to);
+        if (traits_.identifies_tasks)
+            log_.warning_once("a producer is waiting for the results of these tasks, but this "
+                              "worker lacks --reply");
+    }
     facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
                             !message->consumer_tag().empty();
     report_.on_delivery(from.queue, facts);

@@ -4,6 +4,7 @@
 #include <broker/policy.hpp>
 #include <task_format/format.hpp>
 #include <task_format/queue_traits.hpp>
+#include <task_format/roll_call.hpp>
 #include <worker/options/options.hpp>
 #include <worker/publish/copy_publisher.hpp>
 #include <worker/publish/lease_client.hpp>
@@ -13,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -37,6 +39,12 @@ struct work_queue {
           results(over, options, log, on_refused),
           leases(over.control(), ids, name, options.lease_time, log) {}
 
+    void count_unanswered(std::string_view reply_queue) {
+        ++unanswered[reply_queue_key(reply_queue)];
+        if (unanswered.size() > worker_report::task_count_max)
+            unanswered.erase(unanswered.begin());
+    }
+
     std::size_t number; // as the scheduler calls it
     std::string name;
     std::string failed;
@@ -48,6 +56,7 @@ struct work_queue {
     table consumer_arguments;
     bool keeps_timeout = false; // it is not safe to ask the broker for a longer one
     std::uint64_t delivery_count = 0;
+    std::map<std::string, std::uint64_t> unanswered = {}; // see worker_report
     std::optional<advice> loss = {}; // why the worker cannot read it; see queue_supervisor
     queue_traits traits = {};
     std::string pause_problem = {}; // why its tasks wait; see pause_watch

@@ -274,7 +274,8 @@ worker_report monitor::report_on(std::size_t queue) const {
                          .retry_delays = options_.retries.delays.times,
                          .failed_queue = of.failed,
                          .lease_queues = of.leases.queues(),
-                         .replies = options_.replies};
+                         .replies = options_.replies,
+                         .unanswered = of.unanswered};
     for (const shared_limit& each : limits_)
         if (result.waiting_for.empty() && each.is_reached())
             result.waiting_for = each.setting();
