@@ -6,6 +6,7 @@ The long form lists 1,200 queues, awaits a retry of 77 s, and also runs with the
 import json
 import os
 import pathlib
+import shlex
 import subprocess
 import unittest
 import urllib.parse
@@ -92,6 +93,56 @@ class Listing(ApiCase):
         self.with_api("move", "--cautious", "-n", "5", self.queue, target)
         self.http("PUT", f"policies/%2F/{target}", {"pattern": target, "definition": {"max-length": 4}})
         self.with_api("move", "--cautious", self.queue, target, expect=75)
+
+    def limited_target(self, definition):
+        """Returns a queue under that policy, with two tasks. The work queue gets five."""
+        target = self.channel.queue_declare("target-" + self.queue, durable=True).method.queue
+        self.http("PUT", f"policies/%2F/{target}", {"pattern": target, "definition": definition})
+        self.taskwire("producer", target, "x", "y")
+        self.produce(*"abcde")
+        return target
+
+    def test_move_fills_a_target_up_to_its_policy_with_the_printed_permissions(self):
+        target = self.limited_target({"max-length": 3})
+        printed = self.taskwire("topology", self.queue, target, "--print", "ctl")[0]
+        permissions = shlex.split(printed.splitlines()[-1])[-3:]
+        self.http("PUT", "users/mover", {"password": "pw", "tags": "management"})
+        self.http("PUT", "permissions/%2F/mover", dict(zip(("configure", "write", "read"), permissions)))
+        self.broker = self.broker.replace("guest:guest", "mover:pw")
+        self.assertIn(f"policy '{target}' sets max-length", self.with_api("move", self.queue, target, expect=75)[1])
+        self.assertEqual(self.bodies(target), list("xya"))
+        self.until_count(4)
+
+    def test_move_checks_a_target_with_a_limit_in_bytes_after_each_task(self):
+        target = self.limited_target({"max-length-bytes": 4})
+        self.with_api("move", "-n", "2", self.queue, target)
+        self.assertEqual(self.count(target), 4)
+        self.assertIn("discards tasks", self.with_api("move", self.queue, target, expect=75)[1])
+        self.until_count(3)
+
+    def test_move_accepts_a_ttl(self):
+        target = self.limited_target({"message-ttl": 86_400_000})
+        self.with_api("move", "--cautious", self.queue, target)
+        self.assertEqual(self.bodies(target), list("xyabcde"))
+
+    def test_move_does_not_trust_another_cluster_with_the_same_name_and_queues(self):
+        self.produce()
+        self.broker = worker_support.URL
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as connection:
+            self.addCleanup(self.http, "PUT", "cluster-name", self.http("GET", "cluster-name"))
+            self.http("PUT", "cluster-name", {"name": connection._impl.server_properties["cluster_name"]})
+        self.produce("task")
+        self.addCleanup(self.taskwire, "delete", "-y", self.queue)
+        self.assertIn("the same broker", self.with_api("move", self.queue, self.failed, expect=78)[1])
+        self.until_status(ready=1, failed=0)
+
+    def test_move_checks_the_target_itself_if_it_cannot_identify_the_broker(self):
+        target = self.limited_target({"message-ttl": 0})
+        self.http("PUT", "users/plain", {"password": "pw", "tags": "management"})
+        self.http("PUT", "permissions/%2F/plain", {"configure": "^$", "write": ".*", "read": ".*"})
+        self.broker = self.broker.replace("guest:guest", "plain:pw")
+        self.assertRegex(self.with_api("move", self.queue, target, expect=75)[1], "(?s)without --api-url.*discards")
+        self.until_count(5)
 
     def test_status_and_wait_probe_no_names(self):
         self.produce()

@@ -42,8 +42,8 @@ command_help move_help() {
              "tasks that are ready when it starts, with their properties and headers.",
              "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
              "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
-             "at a time, and no faster than its consumers take them. With --api-url, that applies "
-             "only if TO can drop tasks.",
+             "at a time, and no faster than its consumers take them. With --api-url, it reads the "
+             "limits of TO instead.",
              "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
              "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
@@ -101,7 +101,8 @@ class mover {
             new_type = options_.shared.type;
         const client source = co_await session_.pool().open_main();
         try {
-            co_await target_.open(new_type, options_.has_target_broker() ? nullptr : reader_.api());
+            co_await target_.open(new_type, options_.has_target_broker() ? nullptr : reader_.api(),
+                                  from_);
         } catch (const error& fault) {
             advice problem = advise(fault, target_.context());
             if (is_missing(fault))

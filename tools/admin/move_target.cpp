@@ -43,7 +43,8 @@ move_target::move_target(session& run, connection_pool& pool, std::string queue,
     });
 }
 
-asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api) {
+asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api,
+                                        std::string source) {
     if (!by_.pool().main())
         co_await by_.pool().open_main();
     co_await by_.ready();
@@ -62,10 +63,12 @@ asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, mana
         co_await create_failed_queue(by_, failed_queue_of(queue_));
         co_await declare(by_, plan);
     }
+    bool are_limits_known = false;
     if (api != nullptr && !is_unchecked_)
-        is_unchecked_ = co_await api->drops_nothing(queue_);
+        are_limits_known = co_await read_limits(*api, source);
     if (may_count_ && !is_unchecked_) {
-        co_await inspect(by_.pool().main());
+        if (!are_limits_known)
+            co_await inspect(by_.pool().main());
         co_await look_for_workers();
     }
 }
@@ -74,6 +77,43 @@ void move_target::close() {
     by_.release();
     if (&by_.pool() != &session_.pool())
         by_.pool().close();
+}
+
+asio::awaitable<bool> move_target::read_limits(management::api& api, std::string source) {
+    const std::vector<management::queue_info> listed = co_await api.queues(queue_);
+    bool is_proven = co_await api.prove_identity(by_, queue_);
+    if (!is_proven)
+        is_proven = co_await api.prove_identity(by_, source);
+    if (!is_proven)
+        session_.log().warning(
+            fmt::format("checking '{}' without --api-url: the broker refused the "
+                        "temporary queue that shows whether the API is its own",
+                        queue_));
+    const auto found = std::ranges::find(listed, queue_, &management::queue_info::name);
+    if (!is_proven || found == listed.end() ||
+        (found->type != "classic" && found->type != "quorum"))
+        co_return false;
+    const management::policy_set policies = co_await api.policies();
+    bool has_ttl = false;
+    for (const management::queue_settings& each : possible_settings(*found, policies)) {
+        has_ttl = has_ttl || each.values.contains("message-ttl");
+        if (each.rejects_when_full())
+            continue;
+        if (each.values.contains("max-length-bytes")) {
+            limit_.reset();
+            limit_origin_.clear();
+            co_return false;
+        }
+        const auto limit = each.values.find("max-length");
+        if (limit != each.values.end() && limit->second.value.is_number() &&
+            (!limit_ || limit->second.value < *limit_)) {
+            limit_ = limit->second.value.get<std::int64_t>();
+            limit_origin_ = management::describe_setting(limit->first, limit->second, queue_);
+        }
+    }
+    rejects_when_full_ = !limit_;
+    is_unchecked_ = !limit_ && !has_ttl;
+    co_return true;
 }
 
 asio::awaitable<void> move_target::inspect(client on) {
@@ -142,6 +182,10 @@ bool move_target::accept_doubt() {
 }
 
 advice move_target::explain_lack_of_room() const {
+    if (!limit_origin_.empty())
+        return {fmt::format("{}, so '{}' could drop its oldest tasks; no task is lost",
+                            limit_origin_, queue_),
+                "run the command again when it has room", exit_code::temporary};
     if (limit_)
         return {fmt::format("'{}' has reached its length limit of {}, and would drop its oldest "
                             "tasks; no task is lost",

@@ -14,11 +14,10 @@ struct target_checks {
 };
 
 /// The queue that `move` fills. A full queue can confirm a task and drop its oldest one. So tasks
-/// go in groups, whose size depends on what is known:
+/// go in groups, whose size depends on what its arguments or the management API reveal:
 ///
-/// - A queue that drops nothing, according to the management API, needs no checks.
-/// - A queue that is declared to reject tasks when it is full takes any group.
-/// - A queue that is declared with a length limit is filled up to that limit.
+/// - A queue without a length limit, or that rejects tasks when it is full, takes any group.
+/// - A queue with a known length limit is filled up to that limit.
 /// - Any other queue may have a limit from a policy, which only its length reveals. Without readers
 ///   it gets single tasks, and must grow by each. With readers its growth proves nothing, so it
 ///   is safe only up to the length that it has had.
@@ -31,8 +30,9 @@ class move_target {
     move_target(session& run, connection_pool& pool, std::string queue, target_checks checks);
 
     /// Checks that the queue exists, or creates it if there is a `new_type`. `api` is that of its
-    /// broker, or null.
-    asio::awaitable<void> open(std::optional<queue_type> new_type, management::api* api);
+    /// broker, or null; `source` is the queue that the tasks come from.
+    asio::awaitable<void> open(std::optional<queue_type> new_type, management::api* api,
+                               std::string source);
     /// Returns how many tasks the group may have; 0 if no further task is safe.
     asio::awaitable<std::uint32_t> start_group();
     advice explain_lack_of_room() const;
@@ -48,6 +48,8 @@ class move_target {
   private:
     asio::awaitable<std::uint32_t> read_length();
     asio::awaitable<void> look_for_workers();
+    /// Returns false if the API's facts cannot be relied on, or do not show the queue's room.
+    asio::awaitable<bool> read_limits(management::api& api, std::string source);
     asio::awaitable<void> inspect(client on);
     std::uint32_t room() const;
     /// Warns and ends the checks. Returns false if it must stop instead.
@@ -61,7 +63,8 @@ class move_target {
     control_channel outlet_;              // for tasks
     std::uint32_t length_ = 0;            // before the group
     std::uint32_t length_max_ = 1;        // that it has held; every queue holds one task
-    std::optional<std::int64_t> limit_;   // as declared
+    std::optional<std::int64_t> limit_;   // beyond it, the oldest tasks are dropped
+    std::string limit_origin_;            // if the API has shown it
     std::chrono::milliseconds waited_{0}; // for room
     std::uint64_t single_count_ = 0;      // of groups with one task
     bool rejects_when_full_ = false;

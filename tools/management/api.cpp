@@ -161,13 +161,6 @@ std::optional<std::uint64_t> read_queue_limit(const json& list) {
     return list.empty() ? std::nullopt : count_in(object_in(list.at(0), "value"), "max-queues");
 }
 
-bool keeps_messages(const queue_settings& settings) {
-    const bool is_bounded =
-        settings.values.contains("max-length") || settings.values.contains("max-length-bytes");
-    return !settings.values.contains("message-ttl") &&
-           (!is_bounded || settings.rejects_when_full());
-}
-
 } // namespace
 
 api::api(connection_pool& pool, api_address address)
@@ -208,13 +201,23 @@ asio::awaitable<std::optional<std::uint64_t>> api::queue_limit() {
     co_return decode(address_, response, read_queue_limit);
 }
 
-asio::awaitable<bool> api::drops_nothing(std::string queue) {
-    const std::vector<queue_info> listed = co_await queues(queue);
-    const auto found = std::ranges::find(listed, queue, &queue_info::name);
-    if (found == listed.end() || (found->type != "classic" && found->type != "quorum"))
+/// A reply queue has a random name, and the permissions that `topology` prints allow it.
+asio::awaitable<bool> api::prove_identity(control_channel& control, std::string work_queue) {
+    uuid_source ids;
+    const planned_queue marker = plan_reply_queue(work_queue, ids.next());
+    const spec::queue::declare creation{
+        .queue = marker.name(), .exclusive = true, .arguments = marker.arguments().view()};
+    try {
+        co_await control.request(creation);
+    } catch (const error&) { // a permission, a limit of queues, or a ban on classic queues
         co_return false;
-    const policy_set all = co_await policies();
-    co_return std::ranges::all_of(possible_settings(*found, all), keeps_messages);
+    }
+    const std::vector<queue_info> listed = co_await queues(marker.name());
+    if (listed.empty())
+        throw other_broker(marker.name());
+    const spec::queue::delete_ deletion{.queue = marker.name()};
+    co_await control.request(deletion);
+    co_return true;
 }
 
 void api::cancel() {
@@ -229,7 +232,7 @@ api_error api::other_broker(const std::string& queue) const {
                     exit_code::configuration);
 }
 
-/// Staging and production have the same queues, and facts about the wrong one can cost tasks.
+/// Staging and production have the same queues, but usually not the same cluster name.
 asio::awaitable<broker_version> api::identify() {
     if (version_)
         co_return *version_;

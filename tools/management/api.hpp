@@ -1,6 +1,6 @@
 #pragma once
 
-#include <broker/connection_pool.hpp>
+#include <broker/control_channel.hpp>
 #include <management/api_error.hpp>
 #include <management/api_url.hpp>
 #include <management/policies.hpp>
@@ -35,9 +35,10 @@ class api {
     asio::awaitable<policy_set> policies();
     /// The vhost's limit `max-queues`, if it has one.
     asio::awaitable<std::optional<std::uint64_t>> queue_limit();
-    /// True if the queue exists, and is known to keep every message that it confirms: it has no
-    /// TTL, and rejects publishes at any length limit.
-    asio::awaitable<bool> drops_nothing(std::string queue);
+    /// Each request checks the cluster's name, but two clusters can have the same. This creates a
+    /// temporary queue over AMQP, and throws unless the API lists it. Returns false if the broker
+    /// refuses that queue.
+    asio::awaitable<bool> prove_identity(control_channel& control, std::string work_queue);
 
     /// Makes the requests that are under way fail at once.
     void cancel();

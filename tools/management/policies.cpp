@@ -1,5 +1,11 @@
 #include <management/policies.hpp>
 
+#include <units/duration.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <initializer_list>
 #include <regex>
@@ -104,6 +110,24 @@ std::optional<std::regex> compile_pattern(const std::string& pattern) {
 }
 
 } // namespace
+
+std::string spell_value(const std::string& key, const setting& entry) {
+    const nlohmann::json& value = entry.value;
+    if (value.is_string())
+        return "'" + printable(value.get<std::string>()) + "'";
+    if ((key == "expires" || key == "message-ttl") && value.is_number_integer())
+        return spell_duration(std::chrono::milliseconds{value.get<std::int64_t>()});
+    return value.dump() + (key == "max-length-bytes" ? " bytes" : "");
+}
+
+std::string describe_setting(const std::string& key, const setting& entry,
+                             const std::string& queue) {
+    const std::string value = spell_value(key, entry);
+    if (entry.source == nullptr)
+        return fmt::format("queue '{}' was declared with x-{} {}", queue, key, value);
+    return fmt::format("{}policy '{}' sets {} to {}", entry.source->is_operator ? "operator " : "",
+                       printable(entry.source->name), key, value);
+}
 
 bool queue_settings::has(const std::string& key, const std::string& value) const {
     const auto found = values.find(key);

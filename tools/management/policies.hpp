@@ -45,6 +45,11 @@ struct setting {
     const policy* source = nullptr; // null: an argument of the queue
 };
 
+std::string spell_value(const std::string& key, const setting& entry);
+/// "policy 'plan' sets expires to 4w"
+std::string describe_setting(const std::string& key, const setting& entry,
+                             const std::string& queue);
+
 /// The values that are in force on a queue, by their policy keys, such as "message-ttl".
 /// *Lifetimes*: it refers to the policy_set.
 struct queue_settings {

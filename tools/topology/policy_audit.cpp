@@ -2,7 +2,6 @@
 
 #include <broker/policy.hpp>
 #include <cli/shell_word.hpp>
-#include <units/duration.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -25,28 +24,9 @@ struct cause {
     management::setting setting;
     std::string queue;                                           // one of those affected
     std::map<const policy_rule*, std::set<std::string>> effects; // on the queues with these labels
-    std::string value_text;
     bool is_finding = false;
     bool is_certain = false;
 };
-
-std::string spell_value(const std::string& key, const nlohmann::json& value) {
-    if (value.is_string())
-        return "'" + value.get<std::string>() + "'";
-    if ((key == "expires" || key == "message-ttl") && value.is_number_integer())
-        return spell_duration(std::chrono::milliseconds{value.get<std::int64_t>()});
-    return value.dump() + (key == "max-length-bytes" ? " bytes" : "");
-}
-
-std::string headline_of(const std::string& key, const management::setting& setting,
-                        const std::string& queue) {
-    const std::string value = spell_value(key, setting.value);
-    if (setting.source == nullptr)
-        return fmt::format("queue '{}' was declared with x-{} {}", queue, key, value);
-    return fmt::format("{}policy '{}' sets {} to {}",
-                       setting.source->is_operator ? "operator " : "", setting.source->name, key,
-                       value);
-}
 
 /// By their headlines.
 std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queues,
@@ -64,13 +44,12 @@ std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queue
                               {setting.value, settings, queue.failed_queue, policies.version});
                 if (rule == nullptr || (setting.source == nullptr && !may_be_foreign))
                     continue;
-                const std::string headline = headline_of(key, setting, queue.info.name);
+                const std::string headline = describe_setting(key, setting, queue.info.name);
                 cause& found = result[headline];
                 found.key = key;
                 found.setting = setting;
                 found.queue = queue.info.name;
                 found.effects[rule].insert(queue.label);
-                found.value_text = spell_value(key, setting.value);
                 found.is_finding |= rule->level == rule_level::finding;
                 found.is_certain |= ++occurrences[headline] == possibilities.size();
             }
@@ -143,14 +122,14 @@ std::string other_fix(const cause& found, const policy& safe, const std::string&
 }
 
 std::string describe_cause(const std::string& headline, const cause& found) {
-    std::string text =
-        fmt::format("\n{}: {}\n", found.is_finding ? "finding" : "note", printable(headline));
+    std::string text = fmt::format("\n{}: {}\n", found.is_finding ? "finding" : "note", headline);
     if (!found.is_certain)
         text += "  cannot tell whether this applies: policies have the same priority, or a pattern "
                 "that taskwire cannot evaluate\n";
     for (const auto& [rule, labels] : found.effects)
-        text += fmt::format("  {}: {}\n", fmt::join(labels, ", "),
-                            fmt::format(fmt::runtime(rule->effect), printable(found.value_text)));
+        text += fmt::format(
+            "  {}: {}\n", fmt::join(labels, ", "),
+            fmt::format(fmt::runtime(rule->effect), spell_value(found.key, found.setting)));
     return text;
 }
 
