@@ -163,8 +163,8 @@ taskwire_add_room(admin
         top.cpp wait.cpp work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology
-    SOURCES audit.cpp audited_queues.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp
-        policy_rules.cpp run.cpp unused_rungs.cpp
+    SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp
+        policy_rules.cpp run.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(bench
     SOURCES bench.cpp bench_ends.cpp consumer_lane.cpp help_text.cpp load.cpp options.cpp

@@ -1,6 +1,5 @@
 #include <topology/definitions.hpp>
 #include <topology/options.hpp>
-#include <topology/unused_rungs.hpp>
 
 #include <cli/usage_error.hpp>
 
@@ -29,10 +28,6 @@ std::string failure_of(const std::vector<std::string>& arguments) {
         return fault.what();
     }
     return "no failure";
-}
-
-bool holds(const delays& times, std::chrono::milliseconds time) {
-    return std::find(times.begin(), times.end(), time) != times.end();
 }
 
 } // namespace
@@ -73,12 +68,4 @@ TEST_CASE("commands give the rights that are needed, and only as a comment") {
             "'^amq\\.default$' "
             "'^(a\\.b|a\\.b\\.failed|a\\.b\\.((retry|lease|reply)\\..+|roll-call|schedule))$'\n") !=
         std::string::npos);
-}
-
-TEST_CASE("rungs in use are never candidates for deletion") {
-    const auto unused = unused_times({5s, 1min}, {7s, 5s, 10s});
-    CHECK(holds(unused, 7s));
-    CHECK(holds(unused, 2s));
-    for (const auto used : {5s, 1s, 10s, 60s, 600s, 3'600s, 21'600s, 86'400s})
-        CHECK_FALSE(holds(unused, used));
 }

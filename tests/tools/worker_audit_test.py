@@ -199,7 +199,7 @@ class Audit(ApiCase):
         options = (*ALL_QUEUES, "--failed-queue", "it's dead", "--shared-limit", "quota")
         report = self.audit(*options, expect=1)
         self.assertEqual(re.findall("^finding: (.*)", report, re.MULTILINE), ["policy 'plan' sets expires to 4w"])
-        self.assertIn("# lifts expires, max-length from", report)
+        self.assertIn("# replaces all other user policies", report)
         self.run_fixes(report)
         self.assertRegex(self.audit(*options), "^no policy or limit")
 
@@ -245,7 +245,6 @@ class Audit(ApiCase):
 
     def test_the_printed_permissions_suffice(self):
         self.produce("task")
-        self.channel.queue_declare(self.rung(1000), durable=True, arguments=self.rung_arguments(2000))
         self.http("PUT", f"users/{self.queue}", {"password": "pw", "tags": "management"})
         permissions = self.taskwire("topology", self.queue, "--print", "ctl")[0].splitlines()[-1]
         self.run_fixes("  fix: " + permissions.removeprefix("# ").replace("guest", self.queue))
@@ -253,8 +252,7 @@ class Audit(ApiCase):
         out, err = self.taskwire("topology", self.queue)
         self.assertRegex(out, r"\.failed +exists; comparing it needs")
         self.assertIn("policies were not checked", err)
-        out, _ = self.taskwire("topology", self.queue, "--api-url", self.api_url, expect=1)
-        self.assertRegex(out, r'\.failed +as planned\n.*\.1000 +differs: .*"x-message-ttl":2000')
+        self.assertRegex(self.audit(), "^no policy or limit")
 
 
 if __name__ == "__main__":

@@ -70,6 +70,7 @@ class Topology(WorkerCase):
         self.assertIn("nothing was deleted", err)
         self.assertIn(self.rung(5_000), err)
         self.assertTrue(self.exists(self.rung(5_000)))
+        self.assertIn("no unused", self.topology("--prune", "--retry", "5s", "--old", "1s,5s")[1])
         self.topology("--prune", "--old", "7s", "--yes", "--settle", "10ms")
         self.assertEqual([self.exists(self.rung(each)) for each in (1_000, 5_000, 7_000)],
                          [True, False, False])

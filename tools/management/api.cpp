@@ -97,11 +97,6 @@ auto decode(const api_address& address, const http_response& response, Read read
     }
 }
 
-std::optional<std::uint64_t> count_in(const json& object, const char* key) {
-    const json value = object.value(key, json());
-    return value.is_number_unsigned() ? std::optional(value.get<std::uint64_t>()) : std::nullopt;
-}
-
 /// RabbitMQ writes some empty objects as [].
 json object_in(const json& object, const char* key) {
     const json value = object.value(key, json());
@@ -116,9 +111,6 @@ std::vector<queue_info> read_queues(const json& list) {
         queue.arguments = object_in(each, "arguments");
         queue.type = each.value("type", "classic");
         queue.is_exclusive = each.value("exclusive", json()) == true;
-        queue.ready = count_in(each, "messages_ready");
-        queue.unacknowledged = count_in(each, "messages_unacknowledged");
-        queue.consumers = count_in(each, "consumers");
     }
     return result;
 }
@@ -158,7 +150,9 @@ bool has_node(const json& vhosts, const std::string& cluster_name) {
 }
 
 std::optional<std::uint64_t> read_queue_limit(const json& list) {
-    return list.empty() ? std::nullopt : count_in(object_in(list.at(0), "value"), "max-queues");
+    const json limit =
+        list.empty() ? json() : object_in(list.at(0), "value").value("max-queues", json());
+    return limit.is_number_unsigned() ? std::optional(limit.get<std::uint64_t>()) : std::nullopt;
 }
 
 } // namespace
@@ -169,9 +163,7 @@ api::api(connection_pool& pool, api_address address)
       vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
 
 asio::awaitable<std::vector<queue_info>> api::queues(std::string prefix) {
-    return list("queues/" + vhost_ +
-                    "?enable_queue_totals=true&columns=name,type,arguments,exclusive,"
-                    "messages_ready,messages_unacknowledged,consumers",
+    return list("queues/" + vhost_ + "?disable_stats=true&columns=name,type,arguments,exclusive",
                 std::move(prefix));
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 
+#include <broker/advice.hpp>
 #include <broker/control_channel.hpp>
-#include <management/api_error.hpp>
 #include <management/api_url.hpp>
 #include <management/policies.hpp>
 
@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,19 @@ namespace taskwire::tools::management {
 
 class http_request;
 struct http_response;
+
+/// A failed request to the management API. Its texts never contain the password. The exit code is
+/// `unavailable` if a later request may succeed.
+class api_error : public std::runtime_error {
+  public:
+    explicit api_error(advice reason)
+        : std::runtime_error(reason.problem), reason_(std::move(reason)) {}
+
+    const advice& reason() const { return reason_; }
+
+  private:
+    advice reason_;
+};
 
 /// Reads facts about the broker's vhost from RabbitMQ's management API. Each request has its own
 /// connection and deadline, so requests may overlap and nothing has to be closed.

@@ -19,10 +19,6 @@ struct queue_info {
     std::string type; // "classic", "quorum" or "stream"
     nlohmann::json arguments = nlohmann::json::object();
     bool is_exclusive = false;
-    /// Counts are for display only: they are some seconds old, and the broker may give none.
-    std::optional<std::uint64_t> ready = {};
-    std::optional<std::uint64_t> unacknowledged = {};
-    std::optional<std::uint64_t> consumers = {};
 };
 
 struct policy {

@@ -1,12 +1,13 @@
 #include <topology/audit.hpp>
 
+#include <broker/related_queues.hpp>
 #include <broker/schedule_queue.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <io/escalate.hpp>
 #include <status/vhost_listing.hpp>
 #include <task_format/format.hpp>
 #include <topology/definitions.hpp>
-#include <topology/unused_rungs.hpp>
+#include <topology/policy_audit.hpp>
 #include <units/duration.hpp>
 
 #include <asio/co_spawn.hpp>
@@ -20,10 +21,6 @@
 namespace taskwire::tools::topology {
 
 namespace {
-
-constexpr const char* state_missing = "missing; it is created when it is needed";
-constexpr const char* state_planned = "as planned";
-constexpr const char* state_former = "as earlier releases planned it";
 
 /// The user may not read the queue, so its zero is no proof.
 std::string doubt(const std::string& queue) {
@@ -86,8 +83,6 @@ asio::awaitable<void> audit::work() {
 
 asio::awaitable<void> audit::inspect() {
     client_ = co_await pool_.open_main();
-    if (api_ && (options_.what == action::compare || options_.what == action::prune))
-        co_await list_queues(*api_);
     if (options_.what == action::prune) {
         for (const work_queue_names& each : options_.queues)
             co_await prune(each.work);
@@ -172,52 +167,22 @@ asio::awaitable<std::string> audit::state_of(planned_queue queue) {
     try {
         ready = co_await count_ready(client_, queue.name());
         if (!ready)
-            co_return state_missing;
+            co_return "missing; it is created when it is needed";
+        has_first_queue_ = has_first_queue_ || queue.name() == options_.queues.front().work;
         const std::string difference = co_await declare(client_, queue);
         if (difference.empty())
-            co_return state_planned;
+            co_return "as planned";
         const bool is_former = co_await is_as_before(queue);
-        co_return is_former ? state_former : report_difference(difference);
+        if (is_former)
+            co_return "as earlier releases planned it";
+        status_ = to_int(exit_code::failed_tasks);
+        co_return "differs: " + difference;
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused || (!ready && !api_))
             throw;
     }
-    if (api_)
-        co_return state_in_listing(queue);
-    co_return "exists; comparing it needs the configure permission or --api-url";
-}
-
-std::string audit::state_in_listing(const planned_queue& queue) {
-    const auto found =
-        std::ranges::find(vhost_.queues, queue.name(), &management::queue_info::name);
-    if (found == vhost_.queues.end())
-        return state_missing;
-    if (found->arguments == as_listed(queue).arguments)
-        return state_planned;
-    if (const auto former = queue.former();
-        former && found->arguments == as_listed(*former).arguments)
-        return state_former;
-    return report_difference("its arguments are " + found->arguments.dump());
-}
-
-std::string audit::report_difference(const std::string& difference) {
-    status_ = to_int(exit_code::failed_tasks);
-    return "differs: " + difference;
-}
-
-/// A verdict on another broker's policies would mislead, so the listing must agree with AMQP.
-asio::awaitable<void> audit::list_queues(management::api& api) {
-    const std::string& queue = options_.queues.front().work;
-    std::optional<std::uint32_t> ready;
-    try {
-        ready = co_await count_ready(client_, queue);
-    } catch (const error& fault) {
-        if (fault.code() != reply_code::access_refused)
-            throw;
-    }
-    vhost_.queues = co_await api.queues();
-    if (ready && std::ranges::count(vhost_.queues, queue, &management::queue_info::name) == 0)
-        throw api.other_broker(queue);
+    co_return fmt::format("{}; comparing it needs the configure permission",
+                          ready ? "exists" : "unknown");
 }
 
 asio::awaitable<void> audit::check_policies(std::vector<planned_queue> planned) {
@@ -226,10 +191,16 @@ asio::awaitable<void> audit::check_policies(std::vector<planned_queue> planned) 
         co_return;
     }
     management::api& api = *api_;
-    vhost_.name = context_.vhost;
-    vhost_.policies = co_await api.policies();
-    vhost_.queue_limit = co_await api.queue_limit();
-    const policy_report report = audit_policies(options_, planned, vhost_);
+    vhost_facts vhost;
+    vhost.name = context_.vhost;
+    vhost.queues = co_await api.queues();
+    const std::string& queue = planned.front().name();
+    if (has_first_queue_ &&
+        std::ranges::count(vhost.queues, queue, &management::queue_info::name) == 0)
+        throw api.other_broker(queue);
+    vhost.policies = co_await api.policies();
+    vhost.queue_limit = co_await api.queue_limit();
+    const policy_report report = audit_policies(options_, planned, vhost);
     text_ += report.text;
     if (report.finding_count > 0)
         status_ = to_int(exit_code::failed_tasks);
@@ -301,14 +272,16 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
         const std::vector<std::string> prefixes(1, queue + ".retry.");
         const auto listing = co_await status::vhost_listing::read(*api_, prefixes);
         std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
-        for (const auto time : with_delay_queue_times(options_.retries.times)) {
-            std::erase(names, retry_queue_name(queue, time));
-            std::erase(names, retry_queue_name(queue, time, retry_priority::high));
-        }
     } else {
-        for (const auto time : unused_times(options_.retries.times, options_.former_delays))
+        std::vector<std::chrono::milliseconds> times = round_delays();
+        std::ranges::copy(options_.former_delays, std::back_inserter(times));
+        for (const auto time : with_delay_queue_times(times))
             for (const retry_priority priority : priorities_of(options_))
                 names.push_back(retry_queue_name(queue, time, priority));
+    }
+    for (const auto time : with_delay_queue_times(options_.retries.times)) {
+        std::erase(names, retry_queue_name(queue, time));
+        std::erase(names, retry_queue_name(queue, time, retry_priority::high));
     }
     for (std::string& name : names) {
         const queue_answer answer = co_await survey(control_, name);

@@ -6,7 +6,6 @@
 #include <management/api.hpp>
 #include <task_format/format.hpp>
 #include <topology/options.hpp>
-#include <topology/policy_audit.hpp>
 
 #include <taskwire/client.hpp>
 
@@ -43,9 +42,6 @@ class audit {
     asio::awaitable<bool> includes_schedule(std::string queue, broker_version version);
     asio::awaitable<void> compare(std::vector<planned_queue> planned);
     asio::awaitable<std::string> state_of(planned_queue queue);
-    std::string state_in_listing(const planned_queue& queue);
-    std::string report_difference(const std::string& difference);
-    asio::awaitable<void> list_queues(management::api& api);
     asio::awaitable<void> check_policies(std::vector<planned_queue> planned);
     asio::awaitable<void> show_bindings(std::size_t width);
     asio::awaitable<bool> is_as_before(planned_queue which);
@@ -64,9 +60,9 @@ class audit {
     client client_;
     control_channel control_{pool_};
     std::optional<management::api> api_;
-    vhost_facts vhost_; // empty without the API
     std::string text_;
     int status_ = 0;
+    bool has_first_queue_ = false; // according to AMQP, so the API must list it
 };
 
 } // namespace taskwire::tools::topology

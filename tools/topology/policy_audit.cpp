@@ -1,7 +1,9 @@
 #include <topology/policy_audit.hpp>
 
 #include <broker/policy.hpp>
+#include <broker/related_queues.hpp>
 #include <cli/shell_word.hpp>
+#include <encoding/table_json.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -17,6 +19,63 @@ namespace {
 
 using management::policy;
 using management::policy_set;
+
+struct audited_queue {
+    management::queue_info info;
+    queue_role role;
+    std::string label;        // its name, or "mails.retry.*" for all of that role
+    std::string failed_queue; // of its work queue
+};
+
+/// The role and the label of a queue, if it belongs to that work queue.
+std::optional<std::pair<queue_role, std::string>> classify(const management::queue_info& queue,
+                                                           const work_queue_names& owner,
+                                                           const std::string& limit_name) {
+    const std::string& name = queue.name;
+    if (name == owner.work)
+        return {{queue_role::work, name}};
+    if (name == owner.failed)
+        return {{queue_role::failed, name}};
+    if (is_lease_of(owner.work, name))
+        return {{queue_role::lease, owner.work + ".lease.*"}};
+    if (is_timer_queue(name) && owner_of(name) == owner.work)
+        return {{queue_role::retry, owner.work + ".retry.*"}};
+    if (name.starts_with(owner.work + ".reply.") && is_reply_queue(name))
+        return {{queue_role::reply, owner.work + ".reply.*"}};
+    if (name == schedule_queue_of(owner.work) &&
+        queue.arguments.contains("x-single-active-consumer"))
+        return {{queue_role::schedule, name}};
+    if (name == (limit_name.empty() ? owner.work : limit_name) + ".shared-rate.starts")
+        return {{queue_role::starts, name}};
+    return std::nullopt;
+}
+
+/// The queues of the work queues in `options`, ordered by role: those that exist, those that are
+/// planned, and an example of the lease and reply queues, which get random names.
+std::vector<audited_queue> audited_queues(const topology_options& options,
+                                          std::vector<management::queue_info> listed,
+                                          std::vector<planned_queue> planned) {
+    const std::string example_id = "0a1b2c3d-4e5f-4a6b-8c7d-8e9f0a1b2c3d";
+    constexpr std::chrono::minutes example_lease_time{10};
+    for (const work_queue_names& each : options.queues) {
+        if (each.work.size() <= work_queue_name_size_max())
+            planned.push_back(plan_lease(each.work, example_id, example_lease_time));
+        planned.push_back(plan_reply_queue(each.work, example_id));
+    }
+    for (const planned_queue& each : planned) {
+        const nlohmann::json arguments = to_json(each.arguments().view());
+        if (std::ranges::count(listed, each.name(), &management::queue_info::name) == 0)
+            listed.push_back({each.name(), arguments.value("x-queue-type", "classic"), arguments});
+    }
+    std::vector<audited_queue> result;
+    for (const work_queue_names& owner : options.queues)
+        for (const management::queue_info& each : listed)
+            if (const auto kind = classify(each, owner, options.limit_name))
+                result.push_back({each, kind->first, kind->second, owner.failed});
+    std::ranges::sort(result, {},
+                      [](const audited_queue& each) { return std::tie(each.role, each.label); });
+    return result;
+}
 
 /// One key of a policy, or one argument of a queue, and what it does.
 struct cause {
@@ -99,18 +158,6 @@ std::string command_to_set(const policy& wanted, const std::string& vhost) {
                        shell_operands({wanted.name, wanted.pattern, wanted.definition.dump()}));
 }
 
-/// What the user gives up with the safe policy, such as federation or mirroring.
-std::set<std::string> user_policy_keys(const std::vector<audited_queue>& queues,
-                                       const policy_set& policies) {
-    std::set<std::string> result;
-    for (const audited_queue& queue : queues)
-        for (const management::queue_settings& settings : possible_settings(queue.info, policies))
-            for (const auto& [key, setting] : settings.values)
-                if (setting.source != nullptr && !setting.source->is_operator && key != "overflow")
-                    result.insert(key);
-    return result;
-}
-
 /// For a finding that the safe policy does not correct: an argument, or an operator policy.
 std::string other_fix(const cause& found, const policy& safe, const std::string& vhost) {
     if (found.setting.source == nullptr)
@@ -159,9 +206,8 @@ policy_report audit_policies(const topology_options& options,
     policy_set corrected = vhost.policies;
     const policy& safe = corrected.policies.emplace_back(plan_safe_policy(options, vhost.policies));
     std::map<std::string, cause> remaining = find_causes(queues, corrected);
-    std::string safe_fix = command_to_set(safe, vhost.name);
-    if (const auto keys = user_policy_keys(queues, vhost.policies); !keys.empty())
-        safe_fix += fmt::format("  # lifts {} from these queues", fmt::join(keys, ", "));
+    const std::string safe_fix =
+        command_to_set(safe, vhost.name) + "  # replaces all other user policies on these queues";
 
     policy_set of_users = vhost.policies;
     std::erase_if(of_users.policies, [](const policy& each) { return each.is_operator; });

@@ -1,6 +1,7 @@
 #pragma once
 
-#include <topology/audited_queues.hpp>
+#include <topology/options.hpp>
+#include <topology/policy_rules.hpp>
 
 #include <cstdint>
 #include <optional>
@@ -22,7 +23,7 @@ struct policy_report {
     std::size_t finding_count = 0;
 };
 
-/// Holds policy_rules() against the audited_queues(). Each key of a policy is reported once, with
+/// Holds policy_rules() against all related queues. Each key of a policy is reported once, with
 /// its effects on all of them. A policy that only may apply is reported, too, and marked as such.
 policy_report audit_policies(const topology_options& options,
                              const std::vector<planned_queue>& planned, const vhost_facts& vhost);
