@@ -117,7 +117,7 @@ add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
 add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
-    SUITES company cron delay lost_results policies result_faults rights scheduling shared_limits
+    SUITES company cron delay lost_results result_faults rights scheduling shared_limits
         side_jobs status steering topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES hosting pairs secrets)
 taskwire_add_test(tools.tls default BROKER
@@ -127,8 +127,10 @@ taskwire_add_test(tools.bench-broker extra BROKER
     COMMAND ${python} ${here}/bench_broker_test.py ${bench} ${broker_sh})
 
 # These need the management plugin.
-taskwire_add_test(tools.worker-audit extra OWN_BROKER EVERY_VERSION
-    COMMAND ${python} ${here}/worker_audit_test.py ${producer} ${worker} ${broker_sh})
+foreach(suite audit policies)
+    taskwire_add_test(tools.worker-${suite} extra OWN_BROKER EVERY_VERSION
+        COMMAND ${python} ${here}/worker_${suite}_test.py ${producer} ${worker} ${broker_sh})
+endforeach()
 taskwire_add_test(tools.worker-http extra OWN_BROKER CERTIFICATES
     COMMAND ${python} ${here}/worker_http_test.py ${producer} ${worker} ${broker_sh}
         ${certificates_dir})

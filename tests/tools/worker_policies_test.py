@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Policies that hosts put over queues: no task is lost without a word.
 
-Usage: worker_policies_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+Usage: worker_policies_test.py PRODUCER WORKER BROKER_SH
 
 Each key is tried over each queue of a work queue, as a user policy, and over all of them as an
 operator policy. Some tasks succeed at their second attempt, others never. Then each is done, or in
-one of the queues, or the worker has said which queue loses tasks.
+one of the queues, or `topology --api-url` reports the policy.
 """
 import concurrent.futures
 import json
@@ -21,7 +21,8 @@ import uuid
 import pika
 
 import worker_support
-from worker_support import PATIENCE_S, WorkerCase
+from api_support import ApiCase
+from worker_support import PATIENCE_S
 
 NAME = "policies-" + uuid.uuid4().hex[:8]
 FULL = {"max-length": 2}
@@ -40,16 +41,17 @@ KEYS = {
 OPERATORS_KEYS = ("limit0", "limit1", "length", "bytes", "expires", "ttl")
 PLACES = {"work": "$", "retry": r"\.retry", "failed": r"\.failed$", "lease": r"\.lease"}
 RUNG_MS = 8000  # only where a queue expires: the broker looks every five seconds
-LOSSES = {  # what cannot be prevented, and what is said then
+LOSSES = {  # what cannot be prevented, and what the worker says then
     ("expires", "retry"): "by a policy with 'expires'",
     ("expires", "operator"): "by a policy with 'expires'",
+    # A worker cannot tell these from a purge or a move.
+    ("expires", "failed"): None,
+    ("overflow", "failed"): None,
+    ("overflow", "retry"): None,
 }
-# A worker cannot tell these losses from a purge or a move. `topology --api-url` reports their policies.
-LEFT_TO_THE_AUDIT = {("expires", "failed"), ("overflow", "failed"), ("overflow", "retry")}
 
 
 def definitions():
-    """All policies at once: rabbitmqctl needs a second for each call."""
     policies, parameters = [], []
     for key, definition in KEYS.items():
         for place, end in PLACES.items():
@@ -67,7 +69,7 @@ def definitions():
 def run_worker(*arguments):
     return subprocess.run([worker_support.WORKER, *arguments], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=PATIENCE_S, check=False,
-                          env={**os.environ, "AMQP_URL": worker_support.URL})
+                          env={**os.environ, "AMQP_URL": Policies.url})
 
 
 class Scenario:
@@ -83,7 +85,7 @@ class Scenario:
         self.said = ""
 
     def run(self):
-        self.connection = pika.BlockingConnection(pika.URLParameters(worker_support.URL))
+        self.connection = pika.BlockingConnection(pika.URLParameters(Policies.url))
         try:
             return self.judge()
         finally:
@@ -155,28 +157,28 @@ class Scenario:
         told = re.search(f".*{expected}.*", self.said) if expected else None
         print(f"{self.key} over {self.place}: {len(tasks)} in, {len(found)} out"
               f"{'; ' + told[0] if told else ''}\n", end="")
+        if (self.key, self.place) in LOSSES:
+            audit = self.worker("topology", "--api-url", Policies.api_url, self.queue)
+            if audit.returncode != 1 or not re.search(f"finding: .*policy '{self.queue}'", audit.stdout):
+                return f"{self.key} over {self.place}: the audit has no finding:\n{audit.stdout}{audit.stderr}"
+            if expected is None or (told and worker.returncode != 0):
+                return ""
         if found == tasks:
-            return ""
-        if told and worker.returncode != 0:
             return ""
         return (f"{self.key} over {self.place}: {sorted(tasks - found)} are lost; the worker ended "
                 f"with {worker.returncode}:\n{self.said}")
 
 
-class Policies(WorkerCase):
+class Policies(ApiCase):
     @classmethod
     def setUpClass(cls):
-        with tempfile.NamedTemporaryFile("w", suffix=".json", dir=FOLDER) as file:
-            json.dump(definitions(), file)
-            file.flush()
-            os.chmod(file.name, 0o644)
-            subprocess.run([BROKER_SH, "ctl", FOLDER, "-q", "import_definitions", file.name],
-                           check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE_S)
+        super().setUpClass()
+        cls.http("POST", "definitions", definitions())
 
     def test_no_task_is_lost_without_a_word(self):
         needs_lease = self.version < (4, 3)  # later ones wait for long tasks
         scenarios = [Scenario(key, place) for key in KEYS for place in PLACES
-                     if (place != "lease" or needs_lease) and (key, place) not in LEFT_TO_THE_AUDIT]
+                     if place != "lease" or needs_lease]
         scenarios += [Scenario(key, "operator") for key in OPERATORS_KEYS]
         scenarios.sort(key=lambda each: each.key != "expires")  # the slow ones first
         with concurrent.futures.ThreadPoolExecutor(12) as pool:
@@ -205,7 +207,5 @@ class Policies(WorkerCase):
 
 
 if __name__ == "__main__":
-    producer, worker_program, BROKER_SH, FOLDER = sys.argv[1:5]
-    worker_support.use(producer, worker_program, subprocess.check_output(
-        [BROKER_SH, "url", FOLDER], text=True).strip(), BROKER_SH)
-    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+    worker_support.use(*sys.argv[1:3], "", sys.argv[3])
+    unittest.main(argv=[sys.argv[0], *sys.argv[4:]], verbosity=2)
