@@ -97,11 +97,6 @@ auto decode(const api_address& address, const http_response& response, Read read
     }
 }
 
-std::optional<std::uint64_t> count_in(const json& object, const char* key) {
-    const json value = object.value(key, json());
-    return value.is_number_unsigned() ? std::optional(value.get<std::uint64_t>()) : std::nullopt;
-}
-
 /// RabbitMQ writes some empty objects as [].
 json object_in(const json& object, const char* key) {
     const json value = object.value(key, json());
@@ -116,9 +111,6 @@ std::vector<queue_info> read_queues(const json& list) {
         queue.arguments = object_in(each, "arguments");
         queue.type = each.value("type", "classic");
         queue.is_exclusive = each.value("exclusive", json()) == true;
-        queue.ready = count_in(each, "messages_ready");
-        queue.unacknowledged = count_in(each, "messages_unacknowledged");
-        queue.consumers = count_in(each, "consumers");
     }
     return result;
 }
@@ -158,14 +150,9 @@ bool has_node(const json& vhosts, const std::string& cluster_name) {
 }
 
 std::optional<std::uint64_t> read_queue_limit(const json& list) {
-    return list.empty() ? std::nullopt : count_in(object_in(list.at(0), "value"), "max-queues");
-}
-
-bool keeps_messages(const queue_settings& settings) {
-    const bool is_bounded =
-        settings.values.contains("max-length") || settings.values.contains("max-length-bytes");
-    return !settings.values.contains("message-ttl") &&
-           (!is_bounded || settings.rejects_when_full());
+    const json limit =
+        list.empty() ? json() : object_in(list.at(0), "value").value("max-queues", json());
+    return limit.is_number_unsigned() ? std::optional(limit.get<std::uint64_t>()) : std::nullopt;
 }
 
 } // namespace
@@ -176,9 +163,7 @@ api::api(connection_pool& pool, api_address address)
       vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
 
 asio::awaitable<std::vector<queue_info>> api::queues(std::string prefix) {
-    return list("queues/" + vhost_ +
-                    "?enable_queue_totals=true&columns=name,type,arguments,exclusive,"
-                    "messages_ready,messages_unacknowledged,consumers",
+    return list("queues/" + vhost_ + "?disable_stats=true&columns=name,type,arguments,exclusive",
                 std::move(prefix));
 }
 
@@ -208,13 +193,23 @@ asio::awaitable<std::optional<std::uint64_t>> api::queue_limit() {
     co_return decode(address_, response, read_queue_limit);
 }
 
-asio::awaitable<bool> api::drops_nothing(std::string queue) {
-    const std::vector<queue_info> listed = co_await queues(queue);
-    const auto found = std::ranges::find(listed, queue, &queue_info::name);
-    if (found == listed.end() || (found->type != "classic" && found->type != "quorum"))
+/// A reply queue has a random name, and the permissions that `topology` prints allow it.
+asio::awaitable<bool> api::prove_identity(control_channel& control, std::string work_queue) {
+    uuid_source ids;
+    const planned_queue marker = plan_reply_queue(work_queue, ids.next());
+    const spec::queue::declare creation{
+        .queue = marker.name(), .exclusive = true, .arguments = marker.arguments().view()};
+    try {
+        co_await control.request(creation);
+    } catch (const error&) { // a permission, a limit of queues, or a ban on classic queues
         co_return false;
-    const policy_set all = co_await policies();
-    co_return std::ranges::all_of(possible_settings(*found, all), keeps_messages);
+    }
+    const std::vector<queue_info> listed = co_await queues(marker.name());
+    if (listed.empty())
+        throw other_broker(marker.name());
+    const spec::queue::delete_ deletion{.queue = marker.name()};
+    co_await control.request(deletion);
+    co_return true;
 }
 
 void api::cancel() {
@@ -229,7 +224,7 @@ api_error api::other_broker(const std::string& queue) const {
                     exit_code::configuration);
 }
 
-/// Staging and production have the same queues, and facts about the wrong one can cost tasks.
+/// Staging and production have the same queues, but usually not the same cluster name.
 asio::awaitable<broker_version> api::identify() {
     if (version_)
         co_return *version_;

@@ -19,10 +19,6 @@ struct queue_info {
     std::string type; // "classic", "quorum" or "stream"
     nlohmann::json arguments = nlohmann::json::object();
     bool is_exclusive = false;
-    /// Counts are for display only: they are some seconds old, and the broker may give none.
-    std::optional<std::uint64_t> ready = {};
-    std::optional<std::uint64_t> unacknowledged = {};
-    std::optional<std::uint64_t> consumers = {};
 };
 
 struct policy {
@@ -44,6 +40,11 @@ struct setting {
     nlohmann::json value;
     const policy* source = nullptr; // null: an argument of the queue
 };
+
+std::string spell_value(const std::string& key, const setting& entry);
+/// "policy 'plan' sets expires to 4w"
+std::string describe_setting(const std::string& key, const setting& entry,
+                             const std::string& queue);
 
 /// The values that are in force on a queue, by their policy keys, such as "message-ttl".
 /// *Lifetimes*: it refers to the policy_set.
