@@ -5,6 +5,7 @@ find_package(OpenSSL REQUIRED)
 set(client_sources
     taskwire/asio.cpp
     taskwire/blocking.cpp
+    taskwire/blocking_client.cpp
     taskwire/channel.cpp
     taskwire/client.cpp
     taskwire/connect_options.cpp
@@ -21,6 +22,7 @@ set(client_sources
     taskwire/detail/channel_core.cpp
     taskwire/detail/client_core.cpp
     taskwire/detail/client_reporting.cpp
+    taskwire/detail/client_requests.cpp
     taskwire/detail/client_restoring.cpp
     taskwire/detail/completion_queue.cpp
     taskwire/detail/connection_core.cpp
@@ -62,6 +64,7 @@ set(work_queue_sources
     taskwire/work_queue.cpp
     taskwire/detail/task_request.cpp
     taskwire/detail/work_queue_core.cpp
+    taskwire/detail/work_queue_ending.cpp
     taskwire/detail/work_queue_topology.cpp
 )
 add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources}

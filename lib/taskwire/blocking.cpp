@@ -1,31 +1,20 @@
+// The blocking handles that publish and consume.
 #include <taskwire/blocking.hpp>
 
 #include <functional>
 
-#include <taskwire/channel.hpp>
-#include <taskwire/detail/blocking_member.hpp>
-#include <taskwire/detail/client_core.hpp>
-#include <taskwire/detail/rpc_core.hpp>
-#include <taskwire/detail/signal_watch.hpp>
+#include <taskwire/detail/blocking_states.hpp>
 
 namespace taskwire::blocking {
 
 using detail::await_operation;
 using detail::blocking_call;
-using detail::client_core;
 using detail::consumer_core;
-using detail::make_blocking_state;
 using detail::operation_id;
 using detail::publisher_core;
-using detail::require_state;
 using detail::rpc_core;
-using detail::shared_loop;
 
 // --- publisher
-
-struct publisher::state : detail::blocking_member<publisher_core> {
-    using blocking_member::blocking_member;
-};
 
 publish_outcome publisher::publish(const spec::basic::publish& method,
                                    const spec::basic::properties& properties, std::string_view body,
@@ -117,28 +106,6 @@ std::vector<batch::unconfirmed> batch::wait(timeout within) const {
 
 // --- consumer
 
-struct consumer::state : detail::blocking_member<consumer_core> {
-    using blocking_member::blocking_member;
-
-    /// With no delivery left the broker may be waiting for this very settlement.
-    template <class Method>
-    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
-                                const Method& method) {
-        blocking_call call{self};
-        auto& core = self->core();
-        if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
-            call.linger();
-        return core.settle(which.channel, method);
-    }
-
-    /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
-    bool ignores_stop() const {
-        return core().options().no_ack && (is_cancelled || core().has_ended());
-    }
-
-    bool is_cancelled = false;
-};
-
 std::optional<delivery> consumer::next_within(std::chrono::milliseconds longest) const {
     blocking_call call{state_, longest};
     const bool is_stopped = state_->context->loop.is_stopped();
@@ -207,10 +174,6 @@ void consumer::close(timeout within) const {
 
 // --- rpc_client
 
-struct rpc_client::state : detail::blocking_member<rpc_core> {
-    using blocking_member::blocking_member;
-};
-
 /// The core keeps the deadline: it knows whether the request was sent.
 delivery rpc_client::call(const spec::basic::publish& method,
                           const spec::basic::properties& properties, std::string_view body,
@@ -229,220 +192,6 @@ delivery rpc_client::call(const spec::basic::publish& method,
 
 void rpc_client::close(timeout within) const {
     await_operation(state_, "the RPC client to close", within, &rpc_core::close);
-}
-
-// --- client
-
-struct client::state : detail::blocking_owner {
-    explicit state(const timing& times)
-        : blocking_owner{{std::make_shared<detail::blocking_context>(times)}} {}
-    ~state() {
-        const auto deadline = detail::deadline_after(context->call_timeout);
-        close_until(deadline);
-        context->shut_down(deadline, is_exiting);
-    }
-    client_core& core() const { return *held.core(); }
-
-    /// The core closes when its publishers and consumers have.
-    void close_until(time_point deadline) {
-        const shared_loop::visit locked{context->loop};
-        if (!held)
-            return;
-        const auto closing = std::exchange(held, {}).core();
-        if (!is_open)
-            return;
-        const shared_loop::wait waiting{context->loop};
-        closing->wait_closed(0,
-                             [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
-        waiting.until(deadline, /*is_stoppable=*/false);
-    }
-
-    /// Writes the acknowledgements and messages that linger, and waits until the broker has read
-    /// them. The client stays open: closing it would throw in the program's other threads.
-    void on_exit(time_point deadline) {
-        is_exiting = true;
-        if (context->loop.is_entered())
-            return;
-        const shared_loop::visit locked{context->loop};
-        context->loop.stop_lingering();
-        const shared_loop::wait waiting{context->loop};
-        core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
-        waiting.until(deadline, /*is_stoppable=*/false);
-    }
-
-    template <class Take>
-    static void request(const std::shared_ptr<state>& self, proto::encoded_method method,
-                        timeout within, Take take) {
-        blocking_call call{self, within};
-        auto& core = self->core();
-        const auto start = [&](operation_id operation, auto done) {
-            core.request(std::move(method), operation, done);
-        };
-        call.demand(spec::method_name(method.id), core, start, take);
-    }
-    template <class Method>
-    static reply<Method> request(const std::shared_ptr<state>& self, const Method& method,
-                                 timeout within) {
-        auto& names = require_state(self).core().queue().records().names;
-        reply<Method> result;
-        request(self, proto::encode_method(method), within, [&](const proto::event::reply* answer) {
-            result = detail::reply_of<Method>::read(*answer, names);
-        });
-        return result;
-    }
-    template <class Method>
-    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
-                                const Method& method) {
-        const blocking_call call{self};
-        return self->core().settle(which.channel, method);
-    }
-
-    /// Opens a core by `open(client, operation, done)`, and returns the state of its handle.
-    /// `finish` turns what was opened into that state's core.
-    template <class Member, class Open, class Finish = std::identity>
-    static std::shared_ptr<Member> open_member(std::shared_ptr<state> self,
-                                               std::string_view awaited, timeout within, Open open,
-                                               Finish finish = {}) {
-        blocking_call call{self, within};
-        decltype(Member::held) opened;
-        call.demand(
-            awaited, self->core(), std::bind_front(open, std::ref(self->core())),
-            [&](const auto& core) { opened = detail::handle{finish(core), self->held.guard()}; });
-        return make_blocking_state<Member>(std::move(self), std::move(opened));
-    }
-
-    bool is_open = false;
-    std::atomic<bool> is_exiting = false;
-    detail::exit_listener at_exit = [this](time_point deadline) { on_exit(deadline); };
-};
-
-client::client(const client_options& options, const timing& times)
-    : state_(make_blocking_state<state>(times)) {
-    auto& context = *state_->context;
-    const auto last_fault = std::make_shared<std::string>("no answer");
-    auto watched = context.adopt_callbacks(options);
-    watched.on_event = [last_fault, also = watched.on_event](const any_client_event& event) {
-        if (const auto* pause = std::get_if<client_event::waiting>(&event))
-            *last_fault = describe(pause->why);
-        if (also)
-            also(event);
-    };
-    blocking_call call{state_, {}};
-    state_->held = detail::handle{
-        std::make_shared<client_core>(context.loop.make_queue(), std::move(watched), &context)};
-    auto& core = state_->core();
-    failure fault;
-    if (!call.await(core, std::bind_front(&client_core::start, &core),
-                    [&](const failure& what) { fault = what; }))
-        fault = detail::failure_with(errc::request_timed_out,
-                                     call.waited_for("a connection") + ": " + *last_fault);
-    if (fault)
-        throw error{fault};
-    state_->is_open = true;
-    detail::notify_at_exit(std::shared_ptr<detail::exit_listener>{state_, &state_->at_exit});
-}
-
-std::shared_ptr<const detail::blocking_owner> client::shared_state() const {
-    return state_;
-}
-
-std::string client::reply_to(proto::encoded_method method, timeout within) const {
-    std::string arguments;
-    state::request(state_, std::move(method), within,
-                   [&](const proto::event::reply* answer) { arguments = answer->arguments; });
-    return arguments;
-}
-
-owned<spec::queue::declare_ok> client::request(const spec::queue::declare& method,
-                                               timeout within) const {
-    return state::request(state_, method, within);
-}
-
-got client::request(const spec::basic::get& method, timeout within) const {
-    return state::request(state_, method, within);
-}
-
-settle_result client::ack(delivery_id which) const {
-    return state::settle(state_, which, spec::basic::ack{which.delivery_tag});
-}
-
-settle_result client::nack(delivery_id which, bool requeue) const {
-    return state::settle(state_, which, spec::basic::nack{which.delivery_tag, false, requeue});
-}
-
-settle_result client::reject(delivery_id which, bool requeue) const {
-    return state::settle(state_, which, spec::basic::reject{which.delivery_tag, requeue});
-}
-
-publisher client::open_publisher(const publisher_options& options, timeout within) const {
-    const auto open = [&](client_core& core, operation_id operation, auto done) {
-        core.open_publisher(options, operation, done);
-    };
-    return publisher{
-        state::open_member<publisher::state>(state_, "a publisher to open", within, open)};
-}
-
-consumer client::open_consumer(std::string_view queue, const consumer_options& options,
-                               timeout within) const {
-    const auto open = [&](client_core& core, operation_id operation, auto done) {
-        core.open_consumer({queue, options}, operation, done);
-    };
-    return consumer{
-        state::open_member<consumer::state>(state_, "a consumer to open", within, open)};
-}
-
-rpc_client client::open_rpc_client(const rpc_options& options, timeout within) const {
-    const auto open = [](client_core& core, operation_id operation, auto done) {
-        core.open_consumer(rpc_core::replies(), operation, done);
-    };
-    return rpc_client{state::open_member<rpc_client::state>(
-        state_, "an RPC client to open", within, open,
-        [&](const auto& replies) { return rpc_core::open(replies, options); })};
-}
-
-void client::update_secret(std::string_view new_secret, std::string_view reason,
-                           timeout within) const {
-    using method = spec::connection::update_secret;
-    blocking_call call{state_, within};
-    auto& core = state_->core();
-    call.demand(method::name, core, [&](operation_id operation, auto done) {
-        core.update_secret(proto::encode_method(method{new_secret, reason}), operation, done);
-    });
-}
-
-std::string client::queue_name(std::string_view declared) const {
-    blocking_call call{state_};
-    auto& core = state_->core();
-    std::string name;
-    call.demand(
-        "a queue's name", core, [&](operation_id, auto done) { core.queue_name(declared, done); },
-        [&](std::string present) { name = std::move(present); });
-    return name;
-}
-
-counters client::read_counters() const {
-    const blocking_call call{state_};
-    return state_->core().read_counters();
-}
-
-void client::request_stop() const {
-    require_state(state_).context->request_stop();
-}
-
-bool client::stop_requested() const {
-    return require_state(state_).context->stop_requested();
-}
-
-void client::stop_on_signals(std::initializer_list<int> signals) const {
-    const blocking_call call{state_};
-    auto& loop = state_->context->loop;
-    detail::watch_signals(loop.get_executor(), signals, [&loop] { loop.stop(); });
-}
-
-void client::close(timeout within) const {
-    await_operation(state_,
-                    "the connection to close; unconfirmed messages and tasks may not have arrived",
-                    within, &client_core::close);
 }
 
 } // namespace taskwire::blocking

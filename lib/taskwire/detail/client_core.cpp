@@ -224,19 +224,6 @@ failure client_core::not_connected() const {
 
 // --- operations
 
-void client_core::open_channel(operation_id operation, channel_callback done) {
-    if (!is_connected())
-        return done(not_connected(), nullptr);
-    make_room();
-    session_->open_channel(operation, std::move(done));
-}
-
-/// Gives up the channel kept for requests when the broker allows no further one.
-void client_core::make_room() {
-    if (spare_ && !session_->machine().has_free_channel())
-        leave(std::exchange(spare_, nullptr));
-}
-
 void client_core::server_properties(callback<const failure&, table> done) {
     if (!is_connected())
         return done(not_connected(), {});
@@ -265,109 +252,6 @@ void client_core::update_secret(proto::encoded_method method, operation_id opera
                           done(what);
                       });
 }
-
-/// A refusal closes its channel, so concurrent requests get one each.
-void client_core::with_channel(operation_id operation, channel_callback use) {
-    const auto idle = std::exchange(spare_, nullptr);
-    if (idle && !idle->reason())
-        return use({}, idle);
-    if (idle)
-        leave(idle);
-    open_channel(operation, std::move(use));
-}
-
-/// Keeps a sound channel for the next request.
-void client_core::put_aside(const std::shared_ptr<channel_core>& used, bool is_sound) {
-    if (is_sound && !spare_ && !used->reason() && is_connected())
-        spare_ = used;
-    else
-        leave(used);
-}
-
-/// Closes a channel of requests, unless the broker has closed it.
-void client_core::leave(const std::shared_ptr<channel_core>& used) {
-    topology_.forget_channel(used->id());
-    used->release();
-}
-
-void client_core::request(proto::encoded_method method, operation_id operation,
-                          reply_callback done) {
-    method = topology_.with_present_name(std::move(method));
-    if (method.id == spec::basic::get::id)
-        return get(std::move(method), operation, std::move(done));
-    auto ask = [self = shared_from_this(), method = std::move(method), operation,
-                done = std::move(done)](const failure& what,
-                                        const std::shared_ptr<channel_core>& on) mutable {
-        if (what)
-            return done(what, nullptr);
-        const auto noted = proto::topology::is_noted(method.id) ? method : proto::encoded_method{};
-        on->request(std::move(method), operation,
-                    [self, noted, on, done = std::move(done)](
-                        const failure& fault, const proto::event::reply* reply) mutable {
-                        if (!fault && proto::topology::is_noted(noted.id))
-                            self->topology_.note(on->id(), noted, reply->arguments);
-                        self->put_aside(on, !fault);
-                        done(fault, reply);
-                    });
-    };
-    with_channel(operation, std::move(ask));
-}
-
-void client_core::get(proto::encoded_method method, operation_id operation, reply_callback done) {
-    std::string queue{proto::decoded<spec::basic::get>(method.arguments).queue};
-    std::erase_if(getters_, [this](const auto& each) {
-        if (each.second.on->reason())
-            leave(each.second.on);
-        return each.second.on->reason() != nullptr;
-    });
-    const auto known = std::find_if(getters_.begin(), getters_.end(),
-                                    [&](const auto& each) { return each.second.queue == queue; });
-    auto ask = [self = shared_from_this(), method = std::move(method), queue = std::move(queue),
-                operation, done = std::move(done)](
-                   const failure& what, const std::shared_ptr<channel_core>& on) mutable {
-        if (what)
-            return done(what, nullptr);
-        const auto epoch = on->id().epoch;
-        ++self->getters_.try_emplace(epoch, getter{std::move(queue), on}).first->second.under_way;
-        on->request(std::move(method), operation,
-                    [self, where = on->id(), done = std::move(done)](
-                        const failure& fault, const proto::event::reply* reply) mutable {
-                        if (const auto found = self->getters_.find(where.epoch);
-                            found != self->getters_.end())
-                            --found->second.under_way;
-                        self->leave_getter(where, !fault);
-                        done(fault, reply);
-                    });
-    };
-    if (known != getters_.end())
-        ask({}, std::shared_ptr{known->second.on});
-    else
-        with_channel(operation, std::move(ask));
-}
-
-/// Gives a channel back when nothing on it is under way or unsettled.
-void client_core::leave_getter(proto::channel_id which, bool is_sound) {
-    const auto found = getters_.find(which.epoch);
-    if (found == getters_.end() || found->second.under_way != 0 ||
-        session_->machine().unacknowledged_count(which) != 0)
-        return;
-    const auto on = std::move(found->second.on);
-    getters_.erase(found);
-    put_aside(on, is_sound);
-}
-
-template <class Method>
-settle_result client_core::settle(proto::channel_id where, const Method& method) {
-    if (!session_)
-        return settle_result::stale;
-    const auto result = to_settle_result(session_->send(where, method));
-    leave_getter(where, true);
-    return result;
-}
-
-template settle_result client_core::settle(proto::channel_id, const spec::basic::ack&);
-template settle_result client_core::settle(proto::channel_id, const spec::basic::nack&);
-template settle_result client_core::settle(proto::channel_id, const spec::basic::reject&);
 
 void client_core::retry_now() {
     drive(recovery_event::retry_now{});

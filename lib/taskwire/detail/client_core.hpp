@@ -147,7 +147,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     // client_reporting.cpp
     void tell(any_client_event event);
 
-    // client_core.cpp: operations
+    // client_requests.cpp
     void with_channel(operation_id operation, channel_callback use);
     void put_aside(const std::shared_ptr<channel_core>& used, bool is_sound);
     void leave(const std::shared_ptr<channel_core>& used);

@@ -89,6 +89,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void on_replies_lost(const reply_queues::address& lost, const failure& why, bool is_new);
     void accept(const delivery& reply);
 
+    // work_queue_ending.cpp
     void complete(task_map::iterator which, const failure& what, task_result result = {});
     void fail(task_map::iterator which, const failure& why);
     template <class Predicate>
@@ -99,6 +100,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     void on_client_closing(const failure& /*cancelled*/);
     void close_when_idle(operation_id operation, close_callback done);
+    void clean_up();
     void finish_closing(std::error_code /*stopped*/ = {});
     void end(const failure& why);
     void abandon();
@@ -133,5 +135,31 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     asio::steady_timer cleanup_timer_;
     waiters<> close_waiters_;
 };
+
+/// A callback for another core, which calls it inside a transition. So the member runs later, and
+/// is followed by `advance`.
+template <class Member, class... Bound>
+auto work_queue_core::deferred(Member member, Bound... bound) {
+    return [weak = weak_from_this(),
+            call = [member, bound...](work_queue_core& self, auto&... results) {
+                (self.*member)(bound..., std::move(results)...);
+            }](auto&&... results) {
+        if (const auto alive = weak.lock())
+            alive->queue().push(
+                [weak, call, ... kept = std::forward<decltype(results)>(results)]() mutable {
+                    if (const auto self = weak.lock(); self && self->state_ != state::closed) {
+                        call(*self, kept...);
+                        self->advance();
+                    }
+                });
+    };
+}
+
+template <class Predicate>
+void work_queue_core::fail_if(const failure& why, Predicate matches) {
+    for (auto next = tasks_.begin(); next != tasks_.end();)
+        if (const auto each = next++; matches(each->second))
+            fail(each, why);
+}
 
 } // namespace taskwire::detail

@@ -1,0 +1,39 @@
+#pragma once
+
+#include <taskwire/detail/blocking_member.hpp>
+#include <taskwire/detail/rpc_core.hpp>
+
+/// The states of the handles that a blocking client opens.
+namespace taskwire::blocking {
+
+struct publisher::state : detail::blocking_member<detail::publisher_core> {
+    using blocking_member::blocking_member;
+};
+
+struct consumer::state : detail::blocking_member<detail::consumer_core> {
+    using blocking_member::blocking_member;
+
+    /// With no delivery left the broker may be waiting for this very settlement.
+    template <class Method>
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
+                                const Method& method) {
+        detail::blocking_call call{self};
+        auto& core = self->core();
+        if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
+            call.linger();
+        return core.settle(which.channel, method);
+    }
+
+    /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.
+    bool ignores_stop() const {
+        return core().options().no_ack && (is_cancelled || core().has_ended());
+    }
+
+    bool is_cancelled = false;
+};
+
+struct rpc_client::state : detail::blocking_member<detail::rpc_core> {
+    using blocking_member::blocking_member;
+};
+
+} // namespace taskwire::blocking
