@@ -43,8 +43,9 @@ class connect_options {
 
     /// Called on the connection's strand before each login, for example to get a token that
     /// expires. What it writes replaces `protocol.credentials`; an error ends the attempt. It must
-    /// not throw. It blocks the thread that runs the strand. It is also called to renew the secret
-    /// of an open connection: before `expires_at`, and when the broker refuses an expired token.
+    /// not throw then. It blocks the thread that runs the strand. It is also called to renew the
+    /// secret of an open connection: before `expires_at`, and when the broker refuses an expired
+    /// token. An error or exception in a renewal is only logged.
     std::function<std::error_code(proto::credentials&)> credentials_provider;
 
     /// For resolving a name, for connecting to one of its addresses and for TLS, each; the login

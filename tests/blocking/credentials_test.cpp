@@ -59,6 +59,26 @@ TEST_CASE("a token is renewed before it expires, also after a failure of the pro
     CHECK(with.far.expect<spec::connection::update_secret>()->new_secret == "token 3");
 }
 
+TEST_CASE("a provider's exception in a renewal is logged, and fails no call") {
+    std::promise<void> logged;
+    client_options options;
+    options.connect.on_log = [&](log_level, std::string_view, std::string_view text) {
+        if (text.ends_with("the vault is sealed"))
+            logged.set_value();
+    };
+    options.connect.credentials_provider =
+        [count = std::make_shared<int>()](proto::credentials& login) {
+            if (++*count == 2)
+                throw std::runtime_error{"the vault is sealed"};
+            login.expires_at = std::chrono::system_clock::now() + 3s;
+            return std::error_code{};
+        };
+    auto warning = logged.get_future();
+    played with{{}, options};
+    REQUIRE(warning.wait_for(20s) == std::future_status::ready);
+    CHECK_NOTHROW(static_cast<void>(with.near->read_counters()));
+}
+
 TEST_CASE_FIXTURE(mutual_tls, "a client certificate and its key can be in memory") {
     tls.certificate_pem = pem_of("client.pem") + pem_of("ca.pem") + pem_of("client.key");
     CHECK_NOTHROW(connect());

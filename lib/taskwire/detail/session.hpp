@@ -131,10 +131,12 @@ class session final : public connection_core, public std::enable_shared_from_thi
     proto::connection new_machine() const;
 
     // session_credentials.cpp: the credentials provider
-    void ask_provider(callback<std::error_code, const proto::credentials&> done);
+    void ask_provider(const decltype(connect_options::credentials_provider)& provider,
+                      callback<std::error_code, const proto::credentials&> done);
     void renew_before_expiry();
     void renew_after(duration pause);
-    void on_renewal(std::error_code fault, const proto::credentials& fetched);
+    void renew();
+    void on_renewal(const failure& fault, const proto::credentials& fetched);
     void end_renewal(const failure& what);
 
     // session.cpp: the three loops

@@ -83,10 +83,11 @@ void session::move_on_when_idle() {
 void session::log_in() {
     if (!options_.credentials_provider)
         return on_credentials({});
-    ask_provider([self = running()](std::error_code fault, const proto::credentials& fetched) {
+    auto on_fetched = [self = running()](std::error_code fault, const proto::credentials& fetched) {
         self->options_.protocol.credentials = fetched;
         self->on_credentials(fault);
-    });
+    };
+    ask_provider(options_.credentials_provider, std::move(on_fetched));
 }
 
 void session::on_credentials(std::error_code fault) {

@@ -5,12 +5,13 @@
 /// Asks the credentials provider, and renews the secret of an open connection.
 namespace taskwire::detail {
 
-void session::ask_provider(callback<std::error_code, const proto::credentials&> done) {
+void session::ask_provider(const decltype(connect_options::credentials_provider)& provider,
+                           callback<std::error_code, const proto::credentials&> done) {
     proto::credentials fetched = options_.protocol.credentials;
     fetched.expires_at.reset();
     if (host_ != nullptr)
-        return host_->fetch_credentials(options_.credentials_provider, fetched, std::move(done));
-    const std::error_code fault = options_.credentials_provider(fetched);
+        return host_->fetch_credentials(provider, fetched, std::move(done));
+    const std::error_code fault = provider(fetched);
     done(fault, fetched);
 }
 
@@ -29,18 +30,36 @@ void session::renew_after(duration pause) {
     renewal_timer_.expires_at(std::max(now() + pause, renewable_from_));
     renewal_timer_.async_wait([self = running()](std::error_code stopped) {
         if (!stopped && !self->has_ended() && std::exchange(self->renewable_from_, never) != never)
-            self->ask_provider(std::bind_front(&session::on_renewal, self));
+            self->renew();
     });
 }
 
-void session::on_renewal(std::error_code fault, const proto::credentials& fetched) {
+/// No operation waits for a renewal, so the provider's exception must not fail one.
+void session::renew() {
+    const auto thrown = std::make_shared<failure>();
+    const auto guarded = [thrown, ask = options_.credentials_provider](proto::credentials& login) {
+        try {
+            return ask(login);
+        } catch (const std::exception& what) {
+            *thrown = failure_with(make_error_code(std::errc::operation_canceled),
+                                   std::string{"credentials_provider threw: "} + what.what());
+            return thrown->code;
+        }
+    };
+    ask_provider(guarded, [self = running(), thrown](std::error_code fault,
+                                                     const proto::credentials& fetched) {
+        self->on_renewal(*thrown ? *thrown : failure{fault}, fetched);
+    });
+}
+
+void session::on_renewal(const failure& fault, const proto::credentials& fetched) {
     if (has_ended())
         return;
     const proto::credentials& used = options_.protocol.credentials;
     const bool is_unchanged =
         fetched.password.empty() || (fetched.expires_at && fetched.expires_at == used.expires_at);
     if (fault || is_unchanged)
-        return end_renewal({fault});
+        return end_renewal(fault);
     const spec::connection::update_secret method{fetched.password, "the token expires"};
     request({}, proto::encode_method(method), 0,
             [this, expiry = fetched.expires_at](const failure& what, const proto::event::reply*) {
