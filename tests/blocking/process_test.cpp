@@ -15,6 +15,15 @@
 namespace taskwire::test {
 namespace {
 
+/// ThreadSanitizer runs no signal handler in the forked child of a process with threads.
+#if defined(__SANITIZE_THREAD__)
+constexpr bool has_thread_sanitizer = true;
+#elif defined(__has_feature)
+constexpr bool has_thread_sanitizer = __has_feature(thread_sanitizer);
+#else
+constexpr bool has_thread_sanitizer = false;
+#endif
+
 std::optional<blocking::client> global_client;
 std::optional<blocking::batch> global_batch;
 
@@ -146,7 +155,8 @@ TEST_CASE("no thread of the library takes a signal") {
     CHECK(status_of(child) == 0);
 }
 
-TEST_CASE("a signal for a forked child ends the child, and does not stop the parent") {
+TEST_CASE("a signal for a forked child ends the child, and does not stop the parent" *
+          doctest::skip(has_thread_sanitizer)) {
     played with;
     with.near->stop_on_signals({SIGUSR1});
     const auto consumer = with.open_consumer();
