@@ -27,6 +27,7 @@ struct tls_options {
 
     std::string certificate_pem{}; ///< used in place of the contents of `certificate_file`
     std::string key_pem{};         ///< likewise for `key_file`
+    std::string ca_pem{};          ///< likewise for `ca_file`
 
     ~tls_options() {
         proto::wipe(key_passphrase);

@@ -90,6 +90,17 @@ TEST_CASE_FIXTURE(mutual_tls, "a client certificate and its key can be in memory
     CHECK(says(thrown_by([&] { return connect(); }), "certificate from certificate_pem"));
 }
 
+TEST_CASE_FIXTURE(mutual_tls, "the trusted certificates can be in memory") {
+    tls.certificate_pem = pem_of("client.pem") + pem_of("client.key");
+    tls.ca_pem = pem_of("other-ca.pem");
+    CHECK(thrown_by([&] { return connect(); }).code() == errc::certificate_untrusted);
+    tls.ca_file.clear();
+    tls.ca_pem += pem_of("ca.pem");
+    CHECK_NOTHROW(connect());
+    tls.ca_pem = "ca.pem";
+    CHECK(says(thrown_by([&] { return connect(); }), "certificates from ca_pem"));
+}
+
 TEST_CASE_FIXTURE(mutual_tls, "a client falls back to the certificate that has last logged in") {
     const auto file = std::filesystem::temp_directory_path() /
                       ("taskwire-rotated-" + std::to_string(listener.port()));

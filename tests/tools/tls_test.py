@@ -65,6 +65,14 @@ class Tls(unittest.TestCase):
         self.assertIn("\n  check --cacert, --cert, --key and $TASKWIRE_KEY_PASSPHRASE\n", said)
         self.assertNotIn("s3cret", said)
 
+    def test_certificates_from_pipes_serve_every_connection(self):
+        self.produce("--cacert", certificate("ca.pem"))
+        script = 'exec "$0" --cacert <(cat "$1") --cert <(cat "$2") --key <(cat "$3") "${@:4}"'
+        files = map(certificate, ("ca.pem", "client.pem", "client.key"))
+        _, said = self.run_tool("bash", "-c", script, WORKER, *files, "-u", self.url, "--once", self.queue,
+                                "--", "sh", "-c", "exit 65", expect=65)
+        self.assertIn(f"moved to {self.queue}.failed", said)  # over a second connection
+
     def test_nobody_is_trusted_by_accident(self):
         said = self.produce(expect=69)
         self.assertIn("the server's certificate was not issued by a trusted authority: 127.0.0.1:", said)

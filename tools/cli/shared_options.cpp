@@ -103,6 +103,9 @@ void apply_tls(const shared_options& options, connect_options& to) {
     check_readable("--cacert", to.tls.ca_file);
     check_readable("--cert", to.tls.certificate_file);
     check_readable("--key", to.tls.key_file);
+    to.tls.ca_pem = read_if_pipe("--cacert", to.tls.ca_file);
+    to.tls.certificate_pem = read_if_pipe("--cert", to.tls.certificate_file);
+    to.tls.key_pem = read_if_pipe("--key", to.tls.key_file);
 }
 
 option_group connection_options(shared_options& out) {

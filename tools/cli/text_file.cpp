@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include <filesystem>
+#include <map>
+
 namespace taskwire::tools {
 
 namespace {
@@ -35,6 +38,19 @@ std::string read_text_file(const char* option, const std::string& path) {
     if (content.starts_with(utf8_mark))
         content.erase(0, utf8_mark.size());
     return with_plain_line_ends(content);
+}
+
+std::string read_if_pipe(const char* option, const std::string& path) {
+    static std::map<std::string, std::string> contents; // by path
+    std::error_code ignored;
+    if (!std::filesystem::is_fifo(path, ignored))
+        return {};
+    std::string& content = contents[path];
+    if (content.empty())
+        content = read_text_file(option, path);
+    if (content.empty())
+        throw usage_error(fmt::format("{}: {} is empty", option, path), exit_code::no_input);
+    return content;
 }
 
 } // namespace taskwire::tools

@@ -9,4 +9,8 @@ namespace taskwire::tools {
 /// *Errors*: throws usage_error, also if it is in UTF-16.
 std::string read_text_file(const char* option, const std::string& path);
 
+/// The content of a pipe, which is read once and then remembered; "" for any other file.
+/// *Errors*: as above, and if the pipe is empty. *Thread safety*: none.
+std::string read_if_pipe(const char* option, const std::string& path);
+
 } // namespace taskwire::tools

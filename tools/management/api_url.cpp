@@ -1,6 +1,7 @@
 #include <management/api_url.hpp>
 
 #include <cli/takes.hpp>
+#include <cli/text_file.hpp>
 #include <cli/usage_error.hpp>
 #include <encoding/text.hpp>
 
@@ -99,7 +100,10 @@ std::optional<api_address> resolve_api(const std::string& url, const connect_opt
     else
         check_broker_login(parsed, server, broker);
     tls_options& tls = result.connection.tls;
-    tls.ca_file = parsed.query.cacertfile.value_or(tls.ca_file);
+    if (parsed.query.cacertfile) {
+        tls.ca_file = *parsed.query.cacertfile;
+        tls.ca_pem = read_if_pipe("--api-url", tls.ca_file);
+    }
     if (std::ranges::count(broker.endpoints, server.host, &endpoint::host) == 0) {
         tls.server_name.clear();
         tls.send_server_name = true;

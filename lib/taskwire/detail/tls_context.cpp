@@ -43,10 +43,6 @@ diagnosis refused(std::string text) {
     return {errc::tls_options_refused, std::move(text)};
 }
 
-const char* c_str_or_null(const std::string& path) {
-    return path.empty() ? nullptr : path.c_str();
-}
-
 struct passphrase_source {
     const std::string& text;
     bool was_asked = false;
@@ -86,32 +82,6 @@ const char* find_foreign_store() {
 #endif
 }
 
-diagnosis trust(SSL_CTX* context, const tls_options& options) {
-    if (options.ca_file.empty() && options.ca_directory.empty()) {
-        if (SSL_CTX_set_default_verify_paths(context) != 1)
-            return refused("cannot use the system's trust store");
-        if (const char* bundle = find_foreign_store();
-            bundle != nullptr && SSL_CTX_load_verify_locations(context, bundle, nullptr) != 1)
-            ERR_clear_error(); // as with OpenSSL's own: the handshake tells who is not trusted
-        return {};
-    }
-    if (SSL_CTX_load_verify_locations(context, c_str_or_null(options.ca_file),
-                                      c_str_or_null(options.ca_directory)) != 1)
-        return refused("cannot read certificates from '" +
-                       (options.ca_file.empty() ? options.ca_directory : options.ca_file) + "'");
-    return {};
-}
-
-/// Source: X509_VERIFY_PARAM_set_flags(3): CRL_CHECK looks at the server's own certificate.
-diagnosis check_revocation(SSL_CTX* context, const std::string& path) {
-    auto* store = SSL_CTX_get_cert_store(context);
-    auto* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
-    if (lookup == nullptr || X509_load_crl_file(lookup, path.c_str(), X509_FILETYPE_PEM) < 1)
-        return refused("cannot read revoked certificates from '" + path + "'");
-    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
-    return {};
-}
-
 /// PEM text, or else the file that has it.
 struct pem_source {
     const std::string& text;
@@ -126,6 +96,51 @@ struct pem_source {
                 BIO_free};
     }
 };
+
+bool trust_all(SSL_CTX* context, const pem_source& authorities) {
+    if (authorities.text.empty())
+        return SSL_CTX_load_verify_locations(context, authorities.file.c_str(), nullptr) == 1;
+    const auto from = authorities.open();
+    if (!from)
+        return false;
+    const std::string none;
+    passphrase_source passphrase{none};
+    auto* entries = PEM_X509_INFO_read_bio(from.get(), nullptr, give_passphrase, &passphrase);
+    int count = 0;
+    for (int i = 0; i < sk_X509_INFO_num(entries); ++i)
+        if (X509* certificate = sk_X509_INFO_value(entries, i)->x509)
+            count += X509_STORE_add_cert(SSL_CTX_get_cert_store(context), certificate);
+    sk_X509_INFO_pop_free(entries, X509_INFO_free);
+    return count > 0;
+}
+
+diagnosis trust(SSL_CTX* context, const tls_options& options) {
+    const pem_source authorities{options.ca_pem, options.ca_file, "ca_pem"};
+    if (authorities.empty() && options.ca_directory.empty()) {
+        if (SSL_CTX_set_default_verify_paths(context) != 1)
+            return refused("cannot use the system's trust store");
+        if (const char* bundle = find_foreign_store();
+            bundle != nullptr && SSL_CTX_load_verify_locations(context, bundle, nullptr) != 1)
+            ERR_clear_error(); // as with OpenSSL's own: the handshake tells who is not trusted
+        return {};
+    }
+    if (!authorities.empty() && !trust_all(context, authorities))
+        return refused("cannot read certificates from " + authorities.name());
+    if (!options.ca_directory.empty() &&
+        SSL_CTX_load_verify_locations(context, nullptr, options.ca_directory.c_str()) != 1)
+        return refused("cannot read certificates from '" + options.ca_directory + "'");
+    return {};
+}
+
+/// Source: X509_VERIFY_PARAM_set_flags(3): CRL_CHECK looks at the server's own certificate.
+diagnosis check_revocation(SSL_CTX* context, const std::string& path) {
+    auto* store = SSL_CTX_get_cert_store(context);
+    auto* lookup = X509_STORE_add_lookup(store, X509_LOOKUP_file());
+    if (lookup == nullptr || X509_load_crl_file(lookup, path.c_str(), X509_FILETYPE_PEM) < 1)
+        return refused("cannot read revoked certificates from '" + path + "'");
+    X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+    return {};
+}
 
 bool use_chain(SSL_CTX* context, BIO* from, passphrase_source& passphrase) {
     using certificate = std::unique_ptr<X509, decltype(&X509_free)>;
