@@ -2,11 +2,14 @@
 """Calls of a work_queue and of producer --wait on three nodes, while the node of their reply queue is down.
 
 Each call must end once. Calls that start during the outage, and another producer's tasks, must be done within 15 s.
+The worker has a backlog of earlier calls at that time. Each of those must be answered, or be in the failed queue.
 
 Usage: cluster_calls.py CALLS TASKWIRE BROKER_SH [--stops N] [--down SECONDS] [--rate PER_SECOND] [--reply-timeout TIME]
 """
 import argparse
+import collections
 import contextlib
+import fcntl
 import itertools
 import subprocess
 import sys
@@ -14,12 +17,17 @@ import tempfile
 import threading
 import time
 
+import pika
+
 from chaos_support import LONG, meanwhile, until
 from cluster import QUEUE, Cluster
 
 LATENCY_MAX_S = 15
-HANDLER = """import sys
+BACKLOG = 40  # for each caller; more than the worker can hold
+HANDLER = """import fcntl, sys
 for line in sys.stdin:
+    with open(sys.argv[1]) as gate:
+        fcntl.flock(gate, fcntl.LOCK_SH)
     ticket, body = line.split()
     print(f"{body}\\ntask-done {ticket} 0", flush=True)
 """
@@ -45,6 +53,9 @@ class Caller:
         print(len(self.started), file=self.process.stdin)
         self.started.append(time.monotonic())
 
+    def unanswered(self):
+        return set(range(len(self.started))) - {number for number, error, _ in self.ends if not error}
+
     def judge(self, down_at):
         """Returns the longest time that a call has taken since the node was down."""
         status = self.process.wait(timeout=300)
@@ -61,30 +72,46 @@ class Caller:
         return slowest
 
 
-def survive(arguments, cluster, node, fault):
+def take_failed(url):
+    with pika.BlockingConnection(pika.URLParameters(url)) as connection:
+        channel = connection.channel()
+        return collections.Counter(map(int, iter(lambda: channel.basic_get(f"{QUEUE}.failed", auto_ack=True)[2], None)))
+
+
+def survive(arguments, cluster, gate, node, fault):
     others = [each.url for each in cluster.nodes if each is not node]
     urls = ",".join([node.url, *others])
-    # A queue can keep counting the consumers of a killed node; the producer then cannot know that results are missing.
-    wait = [arguments.taskwire, "producer", "-q", "--wait", "--wait-timeout", f"{arguments.down + 60}s", QUEUE, "-u"]
+    wait = [arguments.taskwire, "producer", "--wait", QUEUE, "-u"]
     with contextlib.ExitStack() as stack:
         callers = [Caller(stack, "work_queue", [arguments.calls, urls, QUEUE, str(arguments.down + 20)]),
                    Caller(stack, "producer --wait", [*wait, urls]),
                    Caller(stack, "another node's producer", [*wait, others[0]])]
 
-        def tick():
+        def tick(rate=arguments.rate):
             for each in callers:
                 each.call()
-            time.sleep(1 / arguments.rate)
+            time.sleep(1 / rate)
 
-        until(lambda: all(len(each.ends) > 20 for each in callers), "the first results", tick)
-        meanwhile(tick, fault)
+        tick()
+        until(lambda: all(each.ends for each in callers), "the first results")
+        fcntl.flock(gate, fcntl.LOCK_EX)
+        for _ in range(BACKLOG):
+            tick()
+        meanwhile(lambda: tick(rate=2), fault)  # slowly, or the backlog would depend on the machine
+        fcntl.flock(gate, fcntl.LOCK_UN)
         down_at = time.monotonic()
-        while time.monotonic() < down_at + arguments.down:
+        for _ in range(arguments.down * arguments.rate):
             tick()
         for each in callers:
             each.process.stdin.close()
         node.do("resume")
-        return max(each.judge(down_at + 1) for each in callers)  # a killed node takes a moment to end
+        slowest = max(each.judge(down_at + 1) for each in callers)  # a killed node takes a moment to end
+    until(cluster.is_whole, "a whole cluster")
+    unanswered = collections.Counter(number for each in callers for number in each.unanswered())
+    assert unanswered, "no reply queue was on that node"
+    lost = unanswered - take_failed(others[0])
+    assert not lost, f"neither answered nor in the failed queue: {sorted(lost)}"
+    return slowest
 
 
 def main():
@@ -93,21 +120,22 @@ def main():
         parser.add_argument(name)
     parser.add_argument("--stops", type=int, default=3 if LONG else 0, help="before one node is killed")
     parser.add_argument("--down", type=int, default=60 if LONG else 20)
-    parser.add_argument("--rate", type=int, default=45)
+    parser.add_argument("--rate", type=int, default=45 if LONG else 15)
     parser.add_argument("--reply-timeout", default="5s")
     arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
         cluster = stack.enter_context(contextlib.closing(Cluster(arguments.broker_sh, folder)))
+        gate = stack.enter_context(tempfile.NamedTemporaryFile())
         worker = stack.enter_context(subprocess.Popen([
-            arguments.taskwire, "worker", "-qu", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
+            arguments.taskwire, "worker", "-u", ",".join(each.url for each in cluster.nodes), "--reply", "--stay-open",
             "-j", "4", "--prefetch", "32", "--reply-timeout", arguments.reply_timeout,
-            QUEUE, sys.executable, "-Sc", HANDLER]))
+            QUEUE, sys.executable, "-Sc", HANDLER, gate.name]))
         stack.callback(worker.kill)
         slowest = 0
         for kind, node in zip(["stop"] * arguments.stops + ["kill"], itertools.cycle(cluster.nodes)):
             print(kind, flush=True)
             fault = node.stop_alone if kind == "stop" else lambda: node.do("kill")
-            slowest = max(slowest, survive(arguments, cluster, node, fault))
+            slowest = max(slowest, survive(arguments, cluster, gate, node, fault))
         assert slowest <= LATENCY_MAX_S, f"a new call has taken {slowest:.1f} s"
 
 
