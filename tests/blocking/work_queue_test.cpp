@@ -66,16 +66,22 @@ struct with_work_queue {
 struct played_work_queue {
     played_work_queue() {
         auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
-        const auto side = with.far.open_channel();
-        with.far.expect<spec::queue::declare>();
-        with.far.send(side, spec::queue::declare_ok{});
-        with.far.expect<spec::channel::close>();
-        with.far.send(side, spec::channel::close_ok{});
-        played::accept_publisher(with.far);
+        accept_check_and_publisher();
         tasks = opening.get();
     }
     ~played_work_queue() { with.far.reset(); }
 
+    void accept_close(std::uint16_t channel) {
+        with.far.expect<spec::channel::close>();
+        with.far.send(channel, spec::channel::close_ok{});
+    }
+    void accept_check_and_publisher() {
+        const auto side = with.far.open_channel();
+        with.far.expect<spec::queue::declare>();
+        with.far.send(side, spec::queue::declare_ok{"q"});
+        accept_close(side);
+        played::accept_publisher(with.far);
+    }
     void expect_consume(std::uint16_t channel) {
         with.far.expect<basic::qos>();
         with.far.send(channel, basic::qos_ok{});
@@ -479,6 +485,18 @@ TEST_CASE_FIXTURE(played_work_queue, "a blocking submit waits for room, within i
     const auto next = waiting.get();
     CHECK(confirm().body == "next");
     CHECK_NOTHROW(next.get());
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a task waits for its queue's leader, on new channels") {
+    const auto task = tasks.start_submit("", {.id = "m-1"});
+    for (int i = 0; i < 2; ++i) {
+        const auto channel = with.far.expect_message().channel;
+        with.far.send(channel, basic::nack{1});
+        accept_close(channel);
+        accept_check_and_publisher();
+    }
+    confirm();
+    CHECK(task.get() == "m-1");
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "closing the client reports a task that is not confirmed") {

@@ -12,6 +12,7 @@ namespace {
 /// Tasks have their own deadlines. The publisher's only replaces a channel that confirms nothing.
 constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minutes{10},
                                             .on_loss = on_loss::publish_again};
+constexpr std::chrono::milliseconds election_pause{500};
 
 failure explain_unconfirmed(const publish_outcome& outcome, const std::string& target) {
     if (outcome.what() == publish_outcome::kind::nacked)
@@ -122,7 +123,9 @@ work_queue_core::next_declaration(task_number number, const task_request& task) 
 
 /// Returns false if the task lacks nothing.
 bool work_queue_core::start_step(task_number number, const task_request& task) {
-    if (const auto next = next_declaration(number, task)) {
+    if (std::exchange(needs_new_channel_, false) && publisher_) {
+        publisher_->close(step_, deferred(&work_queue_core::on_publisher_closed));
+    } else if (const auto next = next_declaration(number, task)) {
         const spec::queue::declare method{.queue = next->queue.name(),
                                           .passive = next->is_passive,
                                           .durable = true,
@@ -169,8 +172,11 @@ void work_queue_core::send_request(proto::encoded_method method, close_callback 
                 return done({errc::connection_lost});
             self->topology_.set_version(task_format::version_of(side->owner().server_properties()));
             side->request(std::move(method), 0,
-                          [side, done = std::move(done)](const failure& answer,
-                                                         const proto::event::reply*) mutable {
+                          [self, side, done = std::move(done)](
+                              const failure& answer, const proto::event::reply* reply) mutable {
+                              if (!answer)
+                                  self->note_counts(
+                                      proto::decoded<spec::queue::declare_ok>(reply->arguments));
                               side->close(0, [answer, done = std::move(done)](
                                                  const failure&) mutable { done(answer); });
                           });
@@ -180,6 +186,21 @@ void work_queue_core::send_request(proto::encoded_method method, close_callback 
 void work_queue_core::on_declared(task_number number, const work_queue_topology::declaration& sent,
                                   const failure& answer) {
     end_step(number, is_outage(answer) ? answer : topology_.on_answer(sent, answer));
+}
+
+/// A quorum queue without a leader reports neither messages nor consumers, unlike a full one.
+void work_queue_core::note_counts(const spec::queue::declare_ok& queue) {
+    if (queue.message_count == 0 && queue.consumer_count == 0)
+        maybe_leaderless_.emplace(queue.queue);
+    else
+        maybe_leaderless_.erase(std::string{queue.queue});
+}
+
+void work_queue_core::on_publisher_closed(const failure& /*ignored*/) {
+    publisher_ = nullptr;
+    backoff_timer_.expires_after(
+        std::exchange(awaits_election_, false) ? election_pause : std::chrono::milliseconds{0});
+    backoff_timer_.async_wait(deferred(&work_queue_core::on_backoff_over));
 }
 
 void work_queue_core::on_room(task_number number, const failure& what) {
@@ -202,14 +223,18 @@ void work_queue_core::publish(task_map::iterator which) {
         reply_to = task.reply_to->name;
     }
     auto message = task.request.build(messages_, reply_to, std::to_string(number));
-    if (task.is_repeated)
+    if (task.is_repeated) {
         task.target = message.head().method().routing_key;
+        task.may_lack_leader = maybe_leaderless_.contains(task.target);
+    }
     publisher_->publish(std::move(message), task.publishing,
                         deferred(&work_queue_core::on_outcome, number));
 }
 
 /// The broker also nacks or returns a task while its queue is unavailable. So the task is published
-/// once more, after its queues have answered.
+/// once more, after its queues have answered, and for as long as its queue may lack a leader.
+/// A channel that has met such a queue nacks every message until the old leader's node is back.
+/// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 void work_queue_core::on_outcome(task_number number, const publish_outcome& outcome) {
     const auto found = tasks_.find(number);
     if (found == tasks_.end())
@@ -228,8 +253,13 @@ void work_queue_core::on_outcome(task_number number, const publish_outcome& outc
     }
     if (outcome.what() == publish_outcome::kind::unknown)
         task.arrived = arrival::unknown;
-    if (outcome.what() == publish_outcome::kind::refused || std::exchange(task.is_repeated, true))
+    task.was_nacked = outcome.what() == publish_outcome::kind::nacked;
+    if (task.was_nacked && task.may_lack_leader)
+        awaits_election_ = true;
+    else if (outcome.what() == publish_outcome::kind::refused || task.is_repeated)
         return fail(found, explain_unconfirmed(outcome, task.target));
+    needs_new_channel_ |= task.was_nacked;
+    task.is_repeated = true;
     task.reply_to = nullptr;
     topology_.forget();
     unsent_.insert(number);

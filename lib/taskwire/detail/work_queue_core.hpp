@@ -63,6 +63,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         operation_id publishing = 0; ///< while the publisher has it
         arrival arrived = arrival::none;
         bool is_repeated = false;
+        bool may_lack_leader = false; ///< its queue, when it was repeated
+        bool was_nacked = false;
         std::string target{};     ///< the queue that it was repeated to
         bool is_detached = false; ///< a call that ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
@@ -81,6 +83,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void send_request(proto::encoded_method method, close_callback done);
     void on_declared(task_number number, const work_queue_topology::declaration& sent,
                      const failure& answer);
+    void note_counts(const spec::queue::declare_ok& queue);
+    void on_publisher_closed(const failure& /*ignored*/);
     void on_room(task_number number, const failure& what);
 
     void publish(task_map::iterator which);
@@ -115,7 +119,10 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
-    task_number rechecked_for_ = 0; ///< the last task that needed a new delay queue
+    bool needs_new_channel_ = false;
+    bool awaits_election_ = false;
+    std::set<std::string> maybe_leaderless_; ///< queues
+    task_number rechecked_for_ = 0;          ///< the last task that needed a new delay queue
     asio::steady_timer backoff_timer_;
     proto::growing_pause backoff_{std::chrono::milliseconds{50}, std::chrono::seconds{1}};
 

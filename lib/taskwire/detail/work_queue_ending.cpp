@@ -58,6 +58,9 @@ failure work_queue_core::explain_timeout(const pending_task& task) const {
     if (task.arrived == arrival::confirmed)
         return failure_with(errc::call_timed_out, "raise the timeout, or check that " + name +
                                                       " has workers with --reply");
+    if (task.was_nacked && task.may_lack_leader && task.publishing == 0)
+        return failure_with(errc::nacked, "queue '" + printable(task.target) +
+                                              "' may be full, or have no leader");
     std::string cause = "the broker has an alarm, or queue " + name + " is unavailable or too slow";
     if (task.request.operation == task_request::kind::call && !task.reply_to &&
         !unaddressed_.empty())
