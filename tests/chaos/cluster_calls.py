@@ -63,8 +63,9 @@ class Caller:
         assert len({number for number, _, _ in self.ends}) == len(self.ends), "a call has ended twice"
         # The producer prints no line for a missing result.
         assert status == (0 if len(self.ends) == len(self.started) else 75), (self.name, status)
-        errors = [error for _, error, _ in self.ends if error]
-        assert all("its reply queue has been down" in each for each in errors), errors[:3]
+        errors = [(number, error) for number, error, _ in self.ends
+                  if error and "its reply queue has been down" not in error]
+        assert not errors, (len(errors), errors[:3])
         answered = {number: at for number, error, at in self.ends if not error}
         slowest = max(answered.get(number, float("inf")) - at for number, at in enumerate(self.started) if at > down_at)
         print(f"  {self.name}: {len(answered)} of {len(self.started)} answered; new calls took up to {slowest:.1f} s",
