@@ -129,6 +129,10 @@ function(taskwire_register_test name suffix) # LABEL...
         list(APPEND fixtures certificates)
         list(APPEND test_ENVIRONMENT TASKWIRE_CERTIFICATES_DIR=${certificates_dir})
     endif()
+    if(TASKWIRE_SANITIZE MATCHES thread)
+        list(APPEND test_ENVIRONMENT
+            TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/support/tsan.supp)
+    endif()
     taskwire_schedule(schedule ${name})
     # A doctest suite that is empty, because it was renamed, is a failure too.
     set_tests_properties(${name}${suffix} PROPERTIES LABELS "${ARGN}" TIMEOUT 600 ${schedule}
