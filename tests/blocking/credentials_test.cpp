@@ -62,7 +62,7 @@ TEST_CASE("a token is renewed before it expires, also after a failure of the pro
 TEST_CASE("a provider's exception in a renewal is logged, and fails no call") {
     std::promise<void> logged;
     client_options options;
-    options.connect.on_log = [&](log_level, std::string_view, std::string_view text) {
+    options.connect.on_log = [&](log_level, std::string_view text, std::string_view) {
         if (text.ends_with("the vault is sealed"))
             logged.set_value();
     };
