@@ -63,6 +63,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         operation_id publishing = 0; ///< while the publisher has it
         arrival arrived = arrival::none;
         bool is_repeated = false;
+        bool may_lack_leader = false; ///< its queue, when it was repeated
+        bool was_nacked = false;
         std::string target{};     ///< the queue that it was repeated to
         bool is_detached = false; ///< a call that ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
@@ -81,6 +83,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void send_request(proto::encoded_method method, close_callback done);
     void on_declared(task_number number, const work_queue_topology::declaration& sent,
                      const failure& answer);
+    void note_counts(const spec::queue::declare_ok& queue);
+    void on_publisher_closed(const failure& /*ignored*/);
     void on_room(task_number number, const failure& what);
 
     void publish(task_map::iterator which);
@@ -89,6 +93,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void on_replies_lost(const reply_queues::address& lost, const failure& why, bool is_new);
     void accept(const delivery& reply);
 
+    // work_queue_ending.cpp
     void complete(task_map::iterator which, const failure& what, task_result result = {});
     void fail(task_map::iterator which, const failure& why);
     template <class Predicate>
@@ -99,6 +104,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     void on_client_closing(const failure& /*cancelled*/);
     void close_when_idle(operation_id operation, close_callback done);
+    void clean_up();
     void finish_closing(std::error_code /*stopped*/ = {});
     void end(const failure& why);
     void abandon();
@@ -113,7 +119,10 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
-    task_number rechecked_for_ = 0; ///< the last task that needed a new delay queue
+    bool needs_new_channel_ = false;
+    bool awaits_election_ = false;
+    std::set<std::string> maybe_leaderless_; ///< queues
+    task_number rechecked_for_ = 0;          ///< the last task that needed a new delay queue
     asio::steady_timer backoff_timer_;
     proto::growing_pause backoff_{std::chrono::milliseconds{50}, std::chrono::seconds{1}};
 
@@ -133,5 +142,31 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     asio::steady_timer cleanup_timer_;
     waiters<> close_waiters_;
 };
+
+/// A callback for another core, which calls it inside a transition. So the member runs later, and
+/// is followed by `advance`.
+template <class Member, class... Bound>
+auto work_queue_core::deferred(Member member, Bound... bound) {
+    return [weak = weak_from_this(),
+            call = [member, bound...](work_queue_core& self, auto&... results) {
+                (self.*member)(bound..., std::move(results)...);
+            }](auto&&... results) {
+        if (const auto alive = weak.lock())
+            alive->queue().push(
+                [weak, call, ... kept = std::forward<decltype(results)>(results)]() mutable {
+                    if (const auto self = weak.lock(); self && self->state_ != state::closed) {
+                        call(*self, kept...);
+                        self->advance();
+                    }
+                });
+    };
+}
+
+template <class Predicate>
+void work_queue_core::fail_if(const failure& why, Predicate matches) {
+    for (auto next = tasks_.begin(); next != tasks_.end();)
+        if (const auto each = next++; matches(each->second))
+            fail(each, why);
+}
 
 } // namespace taskwire::detail
