@@ -41,6 +41,10 @@ asio::awaitable<void> control_channel::open() {
         connection_ = connection;
         connection->has_publisher = true;
         try {
+            channel spare;
+            if (std::exchange(must_try_side_channel_, false) && !pool_.is_short_of_channels() &&
+                !pool_.is_sharing(use_))
+                spare = co_await connection->open_channel();
             publisher_ = co_await connection->open_publisher();
             lacks_channel_ = false;
             co_return;

@@ -65,6 +65,9 @@ class control_channel {
     using queue_reclaimer = std::function<asio::awaitable<bool>()>;
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
     const queue_reclaimer& reclaimer() const { return reclaim_; }
+    /// A side channel that exceeds a limit closes the connection, and the unconfirmed messages are
+    /// sent twice. After this call, it tries for such a channel before its first message.
+    void expect_side_channels() { must_try_side_channel_ = true; }
 
     /// True if the broker has stopped reading from the connection: a memory or disk alarm.
     bool is_blocked() const { return pool_.is_blocked(use_); }
@@ -97,6 +100,7 @@ class control_channel {
     wake_up confirmed_;
     std::size_t publishing_count_ = 0;
     bool lacks_channel_ = false;
+    bool must_try_side_channel_ = false;
 };
 
 } // namespace taskwire::tools

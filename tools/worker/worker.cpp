@@ -203,6 +203,7 @@ asio::awaitable<void> worker::open() {
     }
     if (!monitor_.shows_counts())
         counter_.release();
+    over_.control().expect_side_channels();
 }
 
 asio::awaitable<void> worker::open_next_queue() {
