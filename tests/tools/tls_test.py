@@ -70,8 +70,9 @@ class Tls(unittest.TestCase):
         script = 'exec "$0" --cacert <(cat "$1") --cert <(cat "$2") --key <(cat "$3") "${@:4}"'
         files = map(certificate, ("ca.pem", "client.pem", "client.key"))
         _, said = self.run_tool("bash", "-c", script, WORKER, *files, "-u", self.url, "--once", self.queue,
-                                "--", "sh", "-c", "exit 65", expect=65)
-        self.assertIn(f"moved to {self.queue}.failed", said)  # over a second connection
+                                "--", "sh", "-c", "exit 65", expect=1)
+        self.assertIn(f"moved to {self.queue}.failed", said)
+        self.assertNotIn("cannot open a second connection", said)
 
     def test_nobody_is_trusted_by_accident(self):
         said = self.produce(expect=69)
