@@ -57,7 +57,7 @@ taskwire_add_room(encoding
     USES taskwire::client taskwire_fmt nlohmann_json::nlohmann_json OpenSSL::Crypto)
 taskwire_add_room(task_format
     SOURCES message_copy.cpp roll_call.cpp task_copy.cpp task_line.cpp task_parser.cpp
-        trace_context.cpp
+        task_selection.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
     SOURCES access.cpp ack_queue.cpp child_supervisor.cpp consumer_set.cpp
@@ -88,7 +88,7 @@ taskwire_add_room(console
 taskwire_add_room(cli
     SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp log_record.cpp
         mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp program.cpp
-        shared_options.cpp shell_word.cpp text_file.cpp
+        selection_options.cpp shared_options.cpp shell_word.cpp text_file.cpp
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")

@@ -57,7 +57,7 @@ command_table table_of(wait_options& out) {
             out.reader),
         out.shared);
     management::add_api_option(table, out.reader.api_url);
-    table.homonym = "--timeout";
+    table.typed_only = {"--timeout"};
     return table;
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -81,9 +82,8 @@ struct command_table {
     std::vector<std::string> actions = {}; // operands that a shell offers
     /// The second operand begins a command, which has options of its own.
     bool ends_with_command = false;
-    /// An option that means something else to the owner of `section`. Only the command line sets
-    /// it.
-    std::string_view homonym = {};
+    /// Options that only the command line sets, because such a setting is meant for another tool.
+    std::set<std::string> typed_only = {};
 
     /// "taskwire worker"
     std::string command() const { return name.empty() ? "taskwire" : "taskwire " + name; }

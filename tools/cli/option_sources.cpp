@@ -26,7 +26,7 @@ option_values read_environment(const command_table& table) {
     for (const option* each : table.options()) {
         const std::string variable = environment_name(*each);
         const char* value = each->is_built_in() ? nullptr : std::getenv(variable.c_str());
-        if (value != nullptr && *value != '\0' && each->long_name() != table.homonym)
+        if (value != nullptr && *value != '\0' && !table.typed_only.contains(each->long_name()))
             result[each->long_name().substr(2)].push_back({value, "$" + variable});
     }
     return result;
@@ -39,7 +39,7 @@ option_values read_config(const command_table& table, const std::string& path,
         const option* known = table.find("--" + entry.name);
         // The operating commands read the worker's section, and workers never use the API.
         const bool is_for_others = table.shares_section() || entry.name == "api-url";
-        if (known == nullptr ? is_for_others : known->long_name() == table.homonym)
+        if (known == nullptr ? is_for_others : table.typed_only.contains(known->long_name()))
             continue;
         if (known == nullptr || known->is_built_in()) {
             const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";

@@ -24,10 +24,10 @@ enum class text_kind {
 };
 
 constexpr std::pair<std::string_view, text_kind> kinds[] = {
-    {"QUEUE", text_kind::name},     {"NAME", text_kind::name},    {"EXCHANGE", text_kind::name},
-    {"KEY", text_kind::name},       {"LINE", text_kind::text},    {"K=V", text_kind::text},
-    {"URL", text_kind::text},       {"FILE...", text_kind::text}, {"TEXT", text_kind::property},
-    {"STRING", text_kind::literal}, {"REGEX", text_kind::literal}};
+    {"QUEUE", text_kind::name},     {"NAME", text_kind::name},     {"EXCHANGE", text_kind::name},
+    {"KEY", text_kind::name},       {"LINE", text_kind::text},     {"K=V", text_kind::text},
+    {"URL", text_kind::text},       {"FILE...", text_kind::text},  {"TEXT", text_kind::property},
+    {"STRING", text_kind::literal}, {"REGEX", text_kind::literal}, {"PATTERN", text_kind::literal}};
 
 text_kind text_kind_of(const option& row) {
     const std::string& name = row.value.name;

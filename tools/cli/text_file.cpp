@@ -13,8 +13,6 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t text_file_size_max = std::size_t{1} << 20U;
-
 /// Windows ends a line by \r\n, old systems by \r.
 std::string with_plain_line_ends(std::string_view text) {
     std::string result;
@@ -28,9 +26,9 @@ std::string with_plain_line_ends(std::string_view text) {
 
 } // namespace
 
-std::string read_text_file(const char* option, const std::string& path) {
+std::string read_text_file(const char* option, const std::string& path, std::size_t size_max) {
     std::string content;
-    if (const std::error_code fault = read_file(path, text_file_size_max, content))
+    if (const std::error_code fault = read_file(path, size_max, content))
         throw usage_error(fmt::format("{}: cannot read {}: {}", option, path, fault.message()),
                           exit_code::no_input);
     if (!detect_utf16(content).empty())

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <string>
 
 namespace taskwire::tools {
@@ -7,7 +8,8 @@ namespace taskwire::tools {
 /// The content of a small text file, however an editor has saved it: its lines end by \n, and the
 /// mark that some put before UTF-8 is gone. `option` names the file in messages.
 /// *Errors*: throws usage_error, also if it is in UTF-16.
-std::string read_text_file(const char* option, const std::string& path);
+std::string read_text_file(const char* option, const std::string& path,
+                           std::size_t size_max = std::size_t{1} << 20U);
 
 /// The content of a pipe, which is read once and then remembered; "" for any other file.
 /// *Errors*: as above, and if the pipe is empty. *Thread safety*: none.

@@ -92,7 +92,7 @@ command_table table_of(schedule_options& out, time_options& times) {
                         .groups = {entry_options(out, times), monitoring_options(out)},
                         .section = "schedule",
                         .operands = "a QUEUE or BODY",
-                        .homonym = "--name"};
+                        .typed_only = {"--name"}};
     add_shared_options(table, out.shared, {.reconnect = reconnect_choice{}});
     for (option_group& group : table.groups)
         std::erase_if(group.options, [](const option& row) { return row.names == "--bind"; });

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <taskwire/message.hpp>
+
+#include <nlohmann/json.hpp>
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools {
+
+/// The message id. A task without one is named by the SHA-256 of its body.
+std::string task_id_of(const delivery& task);
+
+/// True if `text` contains `pattern`. `*` stands for any bytes, a leading `^` for the start of the
+/// text, and a trailing `$` for its end or its final newline. A backslash makes these three
+/// literal. It never backtracks, so it is safe for patterns from other clients.
+bool contains_pattern(std::string_view text, std::string_view pattern);
+
+/// The tasks that an operator means. A task must meet every condition that is set.
+struct task_selection {
+    using name_set = std::set<std::string, std::less<>>;
+
+    static constexpr std::size_t pattern_size_max = 1'000;
+    static constexpr std::size_t header_count_max = 100;
+
+    std::optional<name_set> ids = {};                // any of them; an empty set selects nothing
+    std::map<std::string, std::string> headers = {}; // all; values that are not strings as JSON
+    name_set reply_queues = {};                      // any of them
+    std::string body_pattern = {};
+
+    bool has_filters() const {
+        return !headers.empty() || !reply_queues.empty() || !body_pattern.empty();
+    }
+    bool is_everything() const { return !ids && !has_filters(); }
+
+    bool matches(const delivery& task) const;
+    /// The member of `ids` that names this id, or null. It is the id itself, its printable form,
+    /// or for one of our UUIDs the last eight digits, with which a worker tags the task's output.
+    const std::string* find_id(std::string_view id) const;
+
+    bool operator==(const task_selection&) const = default;
+};
+
+/// The form in which workers get it. All texts must be UTF-8.
+nlohmann::ordered_json to_json(const task_selection& selection);
+
+/// Returns nothing if it is malformed, too large, or has an unknown condition: ignoring one would
+/// select too many tasks.
+std::optional<task_selection> parse_selection(const nlohmann::ordered_json& object);
+
+} // namespace taskwire::tools
