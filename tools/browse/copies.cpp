@@ -5,6 +5,8 @@
 
 #include <taskwire/wire.hpp>
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace taskwire::tools::browse {
@@ -17,6 +19,21 @@ message_copy copy_to_keep(const delivery& task, std::string_view login) {
         append_if_absent(copy.headers(), error_header, about.error);
     if (about.failed_at_s != 0)
         append_if_absent(copy.headers(), failed_at_header, timestamp{about.failed_at_s});
+    return copy;
+}
+
+message_copy copy_for_retry_queue(const delivery& task, std::string_view login) {
+    using std::chrono::milliseconds;
+    message_copy copy(task.properties(), "", login);
+    for (const std::string_view name : {due_in_header, due_at_header})
+        if (const auto value = task.headers().find(name))
+            copy.headers().append(name, *value);
+    if (const auto end = end_of_wait(task)) {
+        const auto now =
+            std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+        copy.expire_after(std::clamp<milliseconds>(*end - now, milliseconds{1}, retry_delay_max));
+        copy.headers().append(wait_end_header, std::int64_t{end->count()});
+    }
     return copy;
 }
 

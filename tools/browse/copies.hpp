@@ -36,6 +36,10 @@ struct keeping_rules {
 /// deliveries from 0. A task without an id gets none: it keeps the name that `ls` has shown.
 message_copy copy_to_keep(const delivery& task, std::string_view login);
 
+/// The copy that takes the task's place in a retry queue, and expires when the task would have.
+/// Only the head of a queue expires, so all of its tasks must be copied, in their order.
+message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
+
 /// Publishes a copy that has this run's mark, or without the mark if the headers leave no room for
 /// it. `done` gets the outcome by the end of the next control_channel::drain().
 /// *Errors*: throws taskwire::error if the broker cannot be reached; `done` is then not called.

@@ -128,7 +128,7 @@ asio::awaitable<void> returner::replace_all() {
         can_replace_ = false;
     while (can_replace_ && !tasks_.empty()) {
         const std::size_t size =
-            reader_.has_read_all() ? tasks_.size() : std::min(group_size, tasks_.size());
+            needs_small_groups() ? std::min(group_size, tasks_.size()) : tasks_.size();
         const auto end = tasks_.begin() + static_cast<std::ptrdiff_t>(size);
         std::vector<read_task> group(std::make_move_iterator(tasks_.begin()),
                                      std::make_move_iterator(end));
@@ -147,9 +147,9 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
     if (!rules_.may_have_workers && (is_rest || !has_replaced_))
         before = co_await reader_.count_now();
     is_copied_.assign(group.size(), false);
-    bool is_taken = co_await copy(group, is_rest ? group.size() : 1);
+    bool is_taken = co_await copy(group, needs_small_groups() ? 1 : group.size());
     std::uint32_t dropped = co_await count_dropped(before);
-    if (is_taken && dropped == 0 && !is_rest) {
+    if (is_taken && dropped == 0 && needs_small_groups()) {
         is_taken = co_await copy(group, group.size());
         dropped = co_await count_dropped(before);
     }

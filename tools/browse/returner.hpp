@@ -56,6 +56,8 @@ class returner {
   private:
     void keep(std::vector<read_task>& tasks);
     bool is_requeueing_better() const;
+    /// They limit the harm of a length limit, but only where the queue's length reveals one.
+    bool needs_small_groups() const { return !reader_.has_read_all() && !rules_.may_have_workers; }
     asio::awaitable<void> replace_all();
     asio::awaitable<bool> replace(std::vector<read_task> group);
     asio::awaitable<bool> copy(const std::vector<read_task>& group, std::size_t end);

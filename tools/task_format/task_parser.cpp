@@ -74,7 +74,17 @@ std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::stri
     return std::chrono::milliseconds{std::clamp<std::int64_t>(*ms, 0, header_ms_max)};
 }
 
-/// The name of a retry queue ends with its time.
+/// 0 if it is not a number.
+std::chrono::milliseconds parse_milliseconds(std::string_view digits) {
+    std::uint32_t ms = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), ms);
+    return std::chrono::milliseconds{ms};
+}
+
+std::chrono::milliseconds time_of_retry_queue(std::string_view name) {
+    return parse_milliseconds(name.substr(name.rfind('.') + 1));
+}
+
 /// Source: RabbitMQ 3.10, rabbit_dead_letter.erl, make_msg/5.
 std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task) {
     const table_view last = last_death(task.headers()).value_or(table_view{});
@@ -83,11 +93,8 @@ std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task) {
     const auto at = time ? time->as_timestamp() : std::nullopt;
     if (!queue || !at || at->seconds > header_ms_max / 1000)
         return std::nullopt;
-    const std::string_view name = queue->as_string().value_or("");
-    const std::string_view digits = name.substr(name.rfind('.') + 1);
-    std::uint32_t ms = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), ms);
-    return retry_queue_exit{std::chrono::milliseconds{ms}, std::chrono::seconds(at->seconds)};
+    return retry_queue_exit{time_of_retry_queue(queue->as_string().value_or("")),
+                            std::chrono::seconds(at->seconds)};
 }
 
 } // namespace
@@ -147,6 +154,22 @@ delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point 
         note = delay_note{*due_in, time_in(task, due_at_header)};
     const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
     return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
+}
+
+std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task) {
+    if (const auto noted = time_in(task, wait_end_header))
+        return noted;
+    const auto properties = task.properties();
+    const std::uint64_t failed_s = timestamp_in(task.headers(), failed_at_header); // rounded down
+    if (failed_s != 0 && properties.expiration)
+        return std::chrono::seconds(failed_s + 1) + parse_milliseconds(*properties.expiration);
+    const auto not_before = time_in(task, not_before_header);
+    if (!not_before)
+        return std::nullopt;
+    if (const auto due_in = time_in(task, due_in_header))
+        return *not_before - *due_in;
+    const std::chrono::seconds sent(std::min(properties.timestamp.value_or(0), date_max_s));
+    return std::min(*not_before, sent + time_of_retry_queue(task.routing_key()));
 }
 
 std::optional<std::chrono::milliseconds> ready_since(const delivery& task) {
