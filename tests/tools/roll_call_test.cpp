@@ -6,6 +6,14 @@
 
 namespace taskwire::tools {
 
+TEST_CASE("the progress line is the last one, short and printable") {
+    CHECK(progress_line_of("").empty());
+    CHECK(progress_line_of("one\ntwo\r\n \n") == "two");
+    CHECK(progress_line_of("one\n 10%\r 20%") == "20%");
+    CHECK(progress_line_of("\x1b[1;32mok\x1b[0m\t\a\xff\r\x1b[K\x1b[") == "ok ??");
+    CHECK(progress_line_of(std::string(199, 'x') + "\xc3\xa4") == std::string(199, 'x'));
+}
+
 TEST_CASE("a report is the same after it has been sent") {
     const worker_report sent{.id = "w1",
                              .host = "box",

@@ -81,6 +81,31 @@ TEST_CASE("rates come from what workers have finished, and from the growth of th
     }
 }
 
+TEST_CASE("the rate of slow tasks is steady, and falls to zero when they stall") {
+    trend rates;
+    for (std::uint64_t second = 0; second <= 390; ++second) {
+        const std::uint64_t done = std::min<std::uint64_t>(second / 30, 8);
+        queue_status now = mails(100 - done, done);
+        now.workers[0].running = 1;
+        rates.add(now, trend::time_point(std::chrono::seconds(second)));
+        if (second >= 30 && second < 270)
+            CHECK(rates.rate_out() > 0.5 / 30);
+        if (second >= 180 && second < 270)
+            CHECK(render_plain({.queues = {now}, .trends = {rates}}).find("in 0/s, out 0.033/s") !=
+                  std::string::npos);
+    }
+    CHECK(rates.rate_out() == 0.0);
+}
+
+TEST_CASE("a task's line of stderr is visible on a narrow screen, next to its whole id") {
+    const std::string id(36, 'i');
+    top_state state{.queues = {mails(1, 0)}, .trends = {trend()}};
+    state.queues[0].workers[0].oldest_tasks = {{id, 5s, "frame 1200 of 9000, 4 min left"}};
+    CHECK(render_screen(state, {80, 40}, false)
+              .back()
+              .ends_with(id + "  frame 1200 of 9000, 4 min left"));
+}
+
 TEST_CASE("the screen fits a terminal of any size") {
     top_state state{.broker = "localhost:5672", .time = "12:00:00"};
     state.queues = {mails(1'000, 0), mails(5, 0)};

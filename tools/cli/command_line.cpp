@@ -225,6 +225,13 @@ bool ends_with_literal(const CLI::App& app) {
 
 } // namespace
 
+void warn_if_typed(const command_line& line, const std::vector<std::string>& options,
+                   std::string_view when, std::vector<std::string>& warnings) {
+    for (const std::string& each : options)
+        if (line.typed.contains(each))
+            warnings.push_back(fmt::format("{} has no effect {}", each, when));
+}
+
 const char* version_number() {
     return TASKWIRE_VERSION;
 }

@@ -32,6 +32,11 @@ command_line parse_command_line(const command_table& table,
                                 const std::vector<std::string>& arguments,
                                 std::vector<std::string>& warnings);
 
+/// Warns of those `options` that were typed, because they have no effect `when`: "with ls".
+/// A setting may be meant for another command, so it gets no warning.
+void warn_if_typed(const command_line& line, const std::vector<std::string>& options,
+                   std::string_view when, std::vector<std::string>& warnings);
+
 /// "0.2.1"
 const char* version_number();
 

@@ -50,4 +50,13 @@ std::string_view trimmed(std::string_view text) {
     return text;
 }
 
+std::string_view shortened(std::string_view utf8, std::size_t size_max) {
+    if (utf8.size() <= size_max)
+        return utf8;
+    std::size_t size = size_max;
+    while (size > 0 && (static_cast<unsigned char>(utf8[size]) & 0xC0U) == 0x80U)
+        --size;
+    return utf8.substr(0, size);
+}
+
 } // namespace taskwire::tools

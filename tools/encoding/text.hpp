@@ -14,4 +14,7 @@ std::string_view detect_utf16(std::string_view text);
 /// Without the blanks and line ends around it, also those of web pages (U+00A0).
 std::string_view trimmed(std::string_view text);
 
+/// The first `size_max` bytes, without splitting a character.
+std::string_view shortened(std::string_view utf8, std::size_t size_max);
+
 } // namespace taskwire::tools

@@ -20,6 +20,7 @@ class output_tail {
             bytes_.erase(0, bytes_.size() - size_max);
     }
 
+    std::string_view view() const { return bytes_; }
     std::string take() {
         bytes_.erase(0, bytes_.size() - std::min(bytes_.size(), size_max));
         return std::exchange(bytes_, {});

@@ -73,6 +73,8 @@ class canvas {
 };
 
 std::string spell_rate(std::optional<double> per_s) {
+    if (per_s && *per_s >= 0.0001 && *per_s < 0.95) // one decimal is too coarse for slow tasks
+        return fmt::format("{:.2g}/s", *per_s);
     return per_s ? format_rate(*per_s) : "?";
 }
 
@@ -136,19 +138,32 @@ std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     return fit_queue_rows(std::move(sorted), room.width);
 }
 
-std::vector<std::string> task_lines(const std::vector<queue_status>& queues) {
+/// On a narrow screen, lines of stderr take the place of the worker and then of the queue.
+std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std::size_t width) {
+    constexpr std::size_t stderr_width_min = 30;
     std::vector<std::pair<std::chrono::milliseconds, text_row>> tasks;
     for (const queue_status& each : queues)
         for (const worker_report& worker : each.workers)
             for (const worker_report::running_task& task : worker.oldest_tasks)
                 tasks.emplace_back(task.age, text_row{format_duration(task.age), each.queue,
                                                       fmt::format("{}:{}", worker.host, worker.pid),
-                                                      task.id});
+                                                      task.id, task.stderr_line});
     std::ranges::sort(tasks, std::greater{});
-    std::vector<text_row> rows{{"AGE", "QUEUE", "WORKER", "RUNNING TASK"}};
-    for (auto& [age, row] : tasks)
+    std::vector<text_row> rows{{"AGE", "QUEUE", "WORKER", "RUNNING TASK", ""}};
+    for (auto& [age, row] : tasks) {
+        if (!row.back().empty())
+            rows.front().back() = "STDERR";
         rows.push_back(std::move(row));
-    return align_rows(rows, "><<<");
+    }
+    for (std::string alignments = "><<<<";; alignments.pop_back()) {
+        std::vector<std::string> lines = align_rows(rows, alignments);
+        const std::size_t column = lines.front().find("STDERR");
+        if (column == std::string::npos || column + stderr_width_min <= width ||
+            alignments == "><<")
+            return lines;
+        for (text_row& row : rows)
+            row.erase(row.end() - 3);
+    }
 }
 
 /// Bars for the last `size.width` values, the oldest at the left. An unknown value leaves a gap.
@@ -188,7 +203,7 @@ void add_charts(canvas& to, const std::string& queue, const trend& of, std::size
     to.add();
     add_pair(
         fmt::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
-        style::faint, fmt::format("{}: finished, up to {}", queue, format_rate(throughput.top)),
+        style::faint, fmt::format("{}: finished, up to {}", queue, spell_rate(throughput.top)),
         style::faint);
     for (std::size_t row = 0; row < height; ++row)
         add_pair(depth.lines[row], style::depth, throughput.lines[row], style::throughput);
@@ -219,7 +234,7 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
         for (std::size_t at = 0; at < state.queues.size(); ++at)
             add_charts(screen, state.queues[at].queue, state.trends[at],
                        std::min(share - chart_head_height, chart_height_max));
-    const std::vector<std::string> tasks = task_lines(state.queues);
+    const std::vector<std::string> tasks = task_lines(state.queues, size.width);
     const std::size_t task_height =
         tasks.size() > 1 ? std::min(tasks.size() + 1, screen.room() / 2) : 0;
     screen.add_table(worker_lines(state.queues), screen.room() - task_height);

@@ -22,13 +22,24 @@ void trend::add(const queue_status& now, time_point at) {
     finished_by_worker_ = std::move(totals);
     if (!samples_.empty() && now.total(&worker_report::done))
         next.finished = finished;
+    next.is_mid_task = next.finished == 0U && now.sum(&worker_report::running) > 0;
     samples_.push_back(next);
     if (samples_.size() > sample_count_max)
         samples_.pop_front();
 }
 
-std::size_t trend::first_recent(std::size_t last) {
-    return last - std::min(last, smoothing_count);
+std::size_t trend::first_recent(std::size_t last) const {
+    std::vector<std::size_t> ends; // of the intervals that count, newest first
+    for (std::size_t at = last; at > 0 && ends.size() <= smoothing_count; --at)
+        if (!samples_[at].is_mid_task)
+            ends.push_back(at);
+    if (ends.size() <= smoothing_count)
+        return 0;
+    const std::size_t span = ends.front() - ends.back();
+    if (last - ends.front() >= span) // the tasks have stalled, so the old rate no longer applies
+        return ends.front();
+    // A window of constant length keeps the rate steady between two completions.
+    return std::min(last - span, ends[smoothing_count - 1] - 1);
 }
 
 double trend::seconds_since(std::size_t index) const {

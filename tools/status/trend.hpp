@@ -18,7 +18,7 @@ class trend {
   public:
     using time_point = std::chrono::steady_clock::time_point;
     static constexpr std::size_t sample_count_max = 400;
-    /// Rates are averages over this many intervals.
+    /// Rates are averages over this many intervals, not counting those spent inside slow tasks.
     static constexpr std::size_t smoothing_count = 5;
 
     void add(const queue_status& now, time_point at);
@@ -37,15 +37,16 @@ class trend {
     struct sample {
         time_point at;
         count ready;
-        count unfinished; // wherever they are
-        count finished;   // since the sample before
+        count unfinished;         // wherever they are
+        count finished;           // since the sample before
+        bool is_mid_task = false; // tasks are running, and none has finished
     };
 
     /// The growth of `unfinished` per second.
     std::optional<double> growth() const;
     std::optional<double> rate_out_at(std::size_t last) const;
     /// The sample at which the average up to sample `last` starts.
-    static std::size_t first_recent(std::size_t last);
+    std::size_t first_recent(std::size_t last) const;
     double seconds_since(std::size_t index) const;
 
     std::deque<sample> samples_;

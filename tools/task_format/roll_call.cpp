@@ -1,5 +1,7 @@
 #include <task_format/roll_call.hpp>
 
+#include <encoding/text.hpp>
+
 #include <taskwire/printable.hpp>
 
 #include <algorithm>
@@ -42,6 +44,17 @@ std::string bounded_text(const nlohmann::json& value) {
                              : "";
 }
 
+/// Removes colours and cursor movements. Source: ECMA-48, 5.4.
+std::string without_control_sequences(std::string_view text) {
+    std::string result;
+    for (std::size_t at = 0; at < text.size(); ++at)
+        if (text.substr(at).starts_with("\x1b["))
+            at = std::min(text.find_first_not_of("0123456789:;?", at + 2), text.size());
+        else
+            result += text[at] == '\t' ? ' ' : text[at];
+    return result;
+}
+
 } // namespace
 
 std::string roll_call_queue_of(const std::string& queue) {
@@ -74,11 +87,22 @@ std::string reply_queue_key(std::string_view reply_queue) {
     return printable(reply_queue.substr(reply_queue.rfind('.') + 1, key_size));
 }
 
+std::string progress_line_of(std::string_view output) {
+    constexpr std::size_t line_size_max = 200;
+    const std::string plain = without_control_sequences(output);
+    const std::string_view lines = trimmed(plain);
+    return printable(
+        shortened(trimmed(lines.substr(lines.find_last_of("\r\n") + 1)), line_size_max));
+}
+
 nlohmann::ordered_json to_json(const worker_report& report) {
     using object = nlohmann::ordered_json;
     object tasks = object::array();
-    for (const worker_report::running_task& each : report.oldest_tasks)
+    for (const worker_report::running_task& each : report.oldest_tasks) {
         tasks.push_back({{"id", each.id}, {"age_ms", each.age.count()}});
+        if (!each.stderr_line.empty())
+            tasks.back()["stderr"] = each.stderr_line;
+    }
     object delays = object::array();
     for (const std::chrono::milliseconds each : report.retry_delays)
         delays.push_back(each.count());
@@ -138,7 +162,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
         if (result.oldest_tasks.size() < worker_report::task_count_max)
             result.oldest_tasks.push_back(
                 {bounded_text(member_of(each, "id")),
-                 std::chrono::milliseconds(bounded_number(member_of(each, "age_ms")))});
+                 std::chrono::milliseconds(bounded_number(member_of(each, "age_ms"))),
+                 bounded_text(member_of(each, "stderr"))});
     for (const nlohmann::json& each : member_of(all, "retry_delays_ms"))
         if (result.retry_delays.size() < reported_delay_count_max && bounded_number(each) > 0)
             result.retry_delays.emplace_back(bounded_number(each));

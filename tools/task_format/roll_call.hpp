@@ -40,6 +40,7 @@ struct worker_report {
     struct running_task {
         std::string id;
         std::chrono::milliseconds age{0};
+        std::string stderr_line = {}; // only with --share-stderr
     };
 
     std::string id = {}; // random, and different for each process
@@ -66,6 +67,10 @@ struct worker_report {
     /// Without --reply: how many tasks it has received for each recent reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};
 };
+
+/// The last line of `output` that is not blank, short and printable. A carriage return also ends a
+/// line, because progress bars redraw themselves with it.
+std::string progress_line_of(std::string_view output);
 
 nlohmann::ordered_json to_json(const worker_report& report);
 

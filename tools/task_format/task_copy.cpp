@@ -1,5 +1,6 @@
 #include <task_format/task_copy.hpp>
 
+#include <encoding/text.hpp>
 #include <task_format/format.hpp>
 
 #include <fmt/chrono.h>
@@ -23,16 +24,6 @@ void add_origin(table& headers, const task_origin& origin) {
 std::int64_t to_signed(std::uint64_t count) {
     constexpr auto count_max = std::numeric_limits<std::int64_t>::max();
     return static_cast<std::int64_t>(std::min<std::uint64_t>(count, count_max));
-}
-
-/// The first `size_max` bytes, without splitting a character.
-std::string_view shortened(std::string_view utf8, std::size_t size_max) {
-    if (utf8.size() <= size_max)
-        return utf8;
-    std::size_t size = size_max;
-    while (size > 0 && (static_cast<unsigned char>(utf8[size]) & 0xC0U) == 0x80U)
-        --size;
-    return utf8.substr(0, size);
 }
 
 /// A message's remaining time to live, ignoring the unknown time that it spent in queues. The

@@ -194,6 +194,9 @@ option_group operation_options(worker_options& out) {
          {"--stall-after", takes::time(out.stall_time),
           "Fail /ready if a slot is idle for TIME although tasks are ready",
           "0 disables this check."},
+         {"--share-stderr", takes::nothing(out.shares_stderr),
+          "Show each running task's last line of stderr in taskwire top",
+          "Anyone who may publish to the broker's vhost can then read that line."},
          {"--no-roll-call", takes::nothing(out.skips_roll_call), "Do not answer taskwire status",
           "This saves a queue, a channel and an idle connection. A pause then takes up to 5s to "
           "reach this worker."},

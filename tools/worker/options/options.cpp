@@ -82,6 +82,9 @@ void complete(worker_options& options, const raw_options& raw, const command_lin
         refuse_missing_command(options.shared.config);
     if (!raw.scheduling.instance.empty() && !options.drain_timeout)
         options.drain_timeout = instance_drain_timeout;
+    if (options.skips_roll_call || !options.runs_commands())
+        warn_if_typed(line, {"--share-stderr"}, "without a command and the roll call",
+                      options.shared.warnings);
     check_child_options(line, options);
     check_result_options(line, options);
     if (options.runner() == runner_kind::stay_open && !line.given.contains("--prefetch"))

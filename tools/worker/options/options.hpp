@@ -96,6 +96,7 @@ struct worker_options {
     std::uint64_t group_size_max = std::uint64_t{16} << 20U;
     bool logs_json = false;
     bool writes_json = false; // --jsonl
+    bool shares_stderr = false;
     bool skips_roll_call = false;
     bool assumes_ordinary_queues = false;
     std::chrono::milliseconds pause_check_interval = pause_check_default;

@@ -284,8 +284,13 @@ worker_report monitor::report_on(std::size_t queue) const {
         if (each.queue() != queue)
             continue;
         ++(each.is_in_progress() ? result.running : result.prefetched);
-        if (const auto age = each.ran_for(now); age && each.is_in_progress())
-            result.oldest_tasks.push_back({each.facts.id, *age});
+        const auto age = each.ran_for(now);
+        if (!age || !each.is_in_progress())
+            continue;
+        result.oldest_tasks.push_back({each.facts.id, *age});
+        if (const auto slot = each.slot(); slot && options_.shares_stderr)
+            result.oldest_tasks.back().stderr_line =
+                progress_line_of(recent_stderr(context_.intake.task_runner(), *slot));
     }
     std::ranges::sort(result.oldest_tasks, std::greater{}, &worker_report::running_task::age);
     result.oldest_tasks.resize(std::min(result.oldest_tasks.size(), worker_report::task_count_max));

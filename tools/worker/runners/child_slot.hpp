@@ -50,6 +50,9 @@ class child_slot {
     void start(const held_delivery& task);
     void terminate();
     void kill() const { child_.send(SIGKILL); }
+    std::string_view recent_stderr() const {
+        return run_ && run_->is_sent ? stderr_tail_.view() : "";
+    }
     bool has_child() const { return supervisor_.has_child(); }
     bool is_failing_to_start() const { return supervisor_.is_failing_to_start(clock::now()); }
     /// Lets the event loop end.

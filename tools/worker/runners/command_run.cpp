@@ -169,6 +169,8 @@ void command_run::open_output(child_spec& spec, const run_label& label) {
             self->child_.read_on();
     });
     spec.sink = [this](output_stream which, std::string_view bytes) {
+        if (context_.options.shares_stderr && which == output_stream::standard_error)
+            stderr_tail_.feed(bytes);
         if (!captured_ || which != output_stream::standard_output)
             output_->take(which, bytes);
         else if (!captured_->take(bytes))

@@ -2,6 +2,7 @@
 
 #include <process/body_file.hpp>
 #include <process/child.hpp>
+#include <process/output_tail.hpp>
 #include <worker/runners/output_capture.hpp>
 #include <worker/runners/runner.hpp>
 #include <worker/runners/task_fields.hpp>
@@ -39,6 +40,7 @@ class command_run : public std::enable_shared_from_this<command_run> {
     void terminate();
     /// Kills the command at once, and reports nothing.
     void kill() const { child_.send(SIGKILL); }
+    std::string_view recent_stderr() const { return stderr_tail_.view(); }
 
   private:
     std::optional<scheduling::run_result> make_arguments(const delivery& task, child_spec& spec);
@@ -57,6 +59,7 @@ class command_run : public std::enable_shared_from_this<command_run> {
     std::unique_ptr<task_output> output_;
     task_fields fields_;
     std::optional<output_capture> captured_; // its stdout
+    output_tail stderr_tail_;                // with --share-stderr
     child child_;
     bool is_terminated_ = false;
     bool has_stdout_ended_ = false;

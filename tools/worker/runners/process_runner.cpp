@@ -36,4 +36,9 @@ void process_runner::kill() const {
         run->kill();
 }
 
+std::string_view process_runner::recent_stderr(std::size_t slot) const {
+    const auto found = runs_.find(slot);
+    return found == runs_.end() ? "" : found->second->recent_stderr();
+}
+
 } // namespace taskwire::tools::worker

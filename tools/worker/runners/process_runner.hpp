@@ -22,6 +22,7 @@ class process_runner {
     void start(const run_request& request);
     void terminate(std::size_t slot);
     void kill() const;
+    std::string_view recent_stderr(std::size_t slot) const;
 
   private:
     runner_context context_;

@@ -64,6 +64,8 @@ concept runner = requires(Runner each, const run_request& request, const deliver
     each.terminate(request.slot);
     /// The process is about to exit: ends all runs at once, and reports nothing.
     each.kill();
+    /// For --share-stderr: the end of what the run in this slot has written so far.
+    { each.recent_stderr(request.slot) } -> std::same_as<std::string_view>;
 };
 
 } // namespace taskwire::tools::worker

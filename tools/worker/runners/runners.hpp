@@ -28,6 +28,10 @@ inline bool is_failing_to_start(const any_runner& which) {
     return handlers != nullptr && handlers->is_failing_to_start();
 }
 
+inline std::string_view recent_stderr(const any_runner& runner, std::size_t slot) {
+    return std::visit([slot](const auto& each) { return each.recent_stderr(slot); }, runner);
+}
+
 /// Calls `use` if the runner keeps processes between its runs, and returns true then.
 template <class Function>
 bool if_long_lived(any_runner& which, Function use) {

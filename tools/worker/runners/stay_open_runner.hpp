@@ -24,6 +24,7 @@ class stay_open_runner {
     void start(const run_request& request) { slots_[request.slot].start(*request.tasks.front()); }
     void terminate(std::size_t slot) { slots_[slot].terminate(); }
     void kill() const;
+    std::string_view recent_stderr(std::size_t slot) const { return slots_[slot].recent_stderr(); }
 
     /// The worker starts to take tasks.
     void open();

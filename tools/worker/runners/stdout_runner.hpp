@@ -33,6 +33,7 @@ class stdout_runner {
             context_.on_ended({&slot, 1}, {});
     }
     static void kill() {}
+    static std::string_view recent_stderr(std::size_t /*slot*/) { return {}; }
 
   private:
     runner_context context_;
