@@ -161,6 +161,7 @@ taskwire_add_room(failed
 taskwire_add_room(admin
     SOURCES delete.cpp move.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp
         top.cpp wait.cpp work_queue_pass.cpp
+        idle_check.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp

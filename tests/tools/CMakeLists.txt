@@ -24,6 +24,7 @@ taskwire_add_room_test(cli EXHAUSTIVE
 taskwire_add_room_test(task_format
     delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
     property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp
+    task_selection_test.cpp
     task_line_test.cpp task_parser_test.cpp)
 taskwire_add_room_test(broker
     advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
@@ -118,7 +119,7 @@ add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
 add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay lost_results result_faults rights scheduling shared_limits
-        side_jobs status steering topology)
+        selection side_jobs status steering topology)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES hosting pairs secrets)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}

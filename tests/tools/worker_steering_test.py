@@ -132,8 +132,12 @@ class Peek(AdminCase):
             self.assertEqual(self.peek(), "abcde")
         self.assertEqual(self.work("--exit-when-empty", "--max-crashes", "1", self.queue, "cat")[0], b"abcde")
 
-    def test_it_touches_only_the_tasks_that_it_shows(self):
-        self.produce(*"abcd")
+    def test_on_a_busy_queue_it_touches_only_the_tasks_that_it_shows(self):
+        self.produce("held", *"abcd")
+        consumer = self.connection.channel()
+        consumer.basic_qos(prefetch_count=1)
+        consumer.basic_consume(self.queue, lambda *_: None)
+        self.until_count(4)
         self.assertEqual(self.peek("-n", "2"), "ab")
         self.until_count(4)
         found = [(body, how.redelivered or "task-seen-by" in properties.headers)

@@ -3,6 +3,7 @@
 #include <admin/move_target.hpp>
 #include <admin/work_queue_pass.hpp>
 #include <browse/unknown_outcome.hpp>
+#include <cli/selection_options.hpp>
 #include <cli/takes.hpp>
 #include <status/status_text.hpp>
 #include <task_format/format.hpp>
@@ -13,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include <deque>
 #include <memory>
 
 namespace taskwire::tools::admin {
@@ -24,17 +26,23 @@ struct move_options {
     shared_options target; // only its URL
     status::reader_options reader = {.retries = {}, .tries_round_delays = true};
     std::optional<std::uint64_t> count;
+    selection_options selected;
+    task_selection selection;
     target_checks checks;
+    bool takes_retries = false;
 
+    bool is_search() const { return takes_retries || !selection.is_everything(); }
     bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
 };
 
 command_help move_help() {
     return {
         .summary = "move tasks to another queue or broker",
-        .usage = {"[OPTIONS] FROM TO"},
+        .usage = {"[OPTIONS] FROM TO", "--retries [OPTIONS] FROM [TO]"},
         .examples = {{"taskwire move mails later", "all ready tasks"},
                      {"taskwire move -n 100 later mails", "the first hundred"},
+                     {"taskwire move --retries mails", "run its waiting retries now"},
+                     {"taskwire move -H customer=7 mails later", "the tasks with this header"},
                      {"taskwire move --to-url amqp://new mails mails", "to another broker"}},
         .description =
             {"Each task is removed from FROM only after the broker has confirmed it in TO. If this "
@@ -46,11 +54,13 @@ command_help move_help() {
              "limits of TO instead.",
              "Delayed tasks and retries stay behind, and "
              "it prints the commands that move them.",
+             "With a selection, the other tasks are replaced with copies, in their order.",
              "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
              "QUEUE retry instead."},
-        .common_options = {"--limit", "--create", "--to-url", "--url"},
+        .common_options = {"--limit", "--retries", "--create", "--to-url", "--url"},
         .statuses = with_usual_statuses(
             {{"0", "The tasks were moved."},
+             {"1", "An id was not found."},
              {"75", "Some tasks are still in FROM, or their outcome is unknown."}}),
     };
 }
@@ -58,6 +68,9 @@ command_help move_help() {
 command_table table_of(move_options& out) {
     std::vector<option> options = with_reader_options(
         {{"-n,--limit", takes::number(out.count), "Move at most N tasks"},
+         {"--retries", takes::nothing(out.takes_retries),
+          "Move waiting retries instead, so that they run now",
+          "TO defaults to FROM. Delayed tasks keep their start time."},
          {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
          {"--unchecked", takes::nothing(out.checks.are_skipped),
           "Assume that TO has no limit that drops tasks"},
@@ -71,6 +84,8 @@ command_table table_of(move_options& out) {
     std::erase_if(options, [](const option& each) { return each.names == "--failed-queue"; });
     command_table table = make_table("move", move_help(), std::move(options), out.shared, true);
     management::add_api_option(table, out.reader.api_url);
+    add_selection_options(table, out.selected);
+    table.typed_only.insert({"--create", "--retries"});
     table.only_one.push_back({"to-url-file", "to-url"});
     return table;
 }
@@ -84,6 +99,24 @@ void note_delivery(table& headers, const delivery& task) {
         headers.erase(redelivered_header).append(redelivered_header, true);
 }
 
+/// Retry queues also hold delayed tasks.
+bool is_waiting_retry(const delivery& task) {
+    return attempt_of(task.properties()) > 1;
+}
+
+/// The longest delay comes first, so that a task that fails again is not moved twice.
+std::vector<std::string> occupied_retry_queues(const status::queue_status& found) {
+    std::vector<std::string> queues;
+    for (const auto& [name, count] : found.retry_queues)
+        if (count > 0 && !is_lease_of(found.queue, name))
+            queues.push_back(name);
+    std::ranges::sort(queues, std::greater{}, [](const std::string& name) {
+        const std::string delay = name.substr(name.rfind('.'));
+        return std::pair(delay.size(), delay);
+    });
+    return queues;
+}
+
 /// *Lifetimes*: what it gets by reference is borrowed.
 class mover {
   public:
@@ -92,7 +125,7 @@ class mover {
           options_(options),
           from_(std::move(from)),
           target_(target),
-          pass_(run.pool(), run.log()),
+          search_(options.selection),
           reader_(run.pool(), options.reader) {}
 
     asio::awaitable<int> move() {
@@ -111,23 +144,78 @@ class mover {
         }
         if (problem_)
             co_return session_.fail(*problem_);
-        int exit_status =
-            co_await pass_over(session_, source, pass_, make_plan(), requeue_foreign_messages);
+        int exit_status = co_await read_sources(source);
+        target_.outlet().close();
+        co_await session_.pool().disconnect(purpose::main);
         target_.close();
         if (problem_)
             exit_status = std::max(exit_status, session_.fail(*problem_));
         if (exit_status == 0 || moved_count_ > 0)
-            session_.log().plain(
-                fmt::format("{} moved from {} to {}", grouped(moved_count_), from_, target_.name()),
-                exit_status != 0);
-        if (exit_status == 0 && moved_count_ != options_.count && !is_timer_queue(from_))
+            session_.log().plain(fmt::format("{} moved from {}{} to {}", grouped(moved_count_),
+                                             options_.takes_retries ? "the retry queues of " : "",
+                                             from_, target_.name()),
+                                 exit_status != 0);
+        if (exit_status != 0 || moved_count_ == options_.count)
+            co_return exit_status;
+        const bool has_all_ids = search_.report(
+            session_.log(),
+            fmt::format("{} of '{}'", options_.takes_retries ? "waiting retry" : "ready task",
+                        from_));
+        if (!options_.takes_retries && !is_timer_queue(from_))
             co_await report_remaining_tasks();
-        co_return exit_status;
+        co_return to_int(has_all_ids ? exit_code::ok : exit_code::failed_tasks);
     }
 
   private:
-    browse::pass_plan make_plan() {
-        return {.queue = from_,
+    browse::queue_pass& pass() { return passes_.back(); }
+    bool wants_more() const { return !problem_ && search_.found_count() != options_.count; }
+
+    asio::awaitable<int> read_sources(client source) {
+        std::vector<std::string> queues(1, from_);
+        if (options_.takes_retries) {
+            const std::vector<status::queue_status> found =
+                co_await reader_.read(queues, status::rigor::light);
+            co_await reader_.rest();
+            if (found.front().problem)
+                co_return session_.report_problems(found);
+            if (!found.front().waiting)
+                problem_ = {
+                    fmt::format("nothing was moved: {}", fmt::join(found.front().notes, "; ")), {}};
+            session_.report_unchecked(found);
+            queues = occupied_retry_queues(found.front());
+        }
+        const pass_planner planner = std::bind_front(&mover::adapt, this);
+        for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
+            passes_.emplace_back(session_.pool(), session_.log());
+            const browse::pass_plan plan = make_plan(*queue);
+            const int exit_status = co_await pass_over(session_, source, pass(), plan, planner);
+            if (exit_status != 0)
+                co_return exit_status;
+            if (options_.is_search() && wants_more() &&
+                !check_search_is_complete(session_.log(), pass(), *queue))
+                co_return to_int(exit_code::temporary);
+        }
+        co_return 0;
+    }
+
+    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+        requeue_foreign_messages(source, plan);
+        if (!options_.is_search())
+            return std::nullopt;
+        if (is_timer_queue(source.name) && !is_lease_of(owner_of(source.name), source.name))
+            plan.keeping.copy = browse::copy_for_retry_queue;
+        else if (!source.is_ours && !source.is_requeue_free)
+            return advice{
+                fmt::format("'{}' was not read: it may belong to another application, and on this "
+                            "broker a selection would alter its other messages",
+                            source.name),
+                "move all of them, or the first ones with --limit", exit_code::configuration};
+        plan_search(pass(), plan);
+        return std::nullopt;
+    }
+
+    browse::pass_plan make_plan(const std::string& queue) {
+        return {.queue = queue,
                 .on_alarm = options_.has_target_broker() ? browse::alarm_rule::ignore
                                                          : browse::alarm_rule::refuse,
                 .limit = options_.count,
@@ -141,6 +229,11 @@ class mover {
     }
 
     asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
+        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task->message)) ||
+            !search_.check(task->message)) {
+            pass().keep(std::move(*task));
+            co_return;
+        }
         std::optional<advice> obstacle;
         try {
             if (room_ == 0)
@@ -154,7 +247,7 @@ class mover {
         }
         if (obstacle) {
             stop(*obstacle);
-            pass_.keep(std::move(*task));
+            pass().keep(std::move(*task));
             co_return;
         }
         if (--room_ == 0)
@@ -170,10 +263,10 @@ class mover {
         for (const std::string_view each : {cc_header, bcc_header, broker_headers::delivery_count,
                                             broker_headers::acquired_count})
             headers.erase(each);
-        if (is_timer_queue(from_) && !is_timer_queue(target_.name())) {
+        if ((options_.takes_retries || is_timer_queue(from_)) && !is_timer_queue(target_.name())) {
             // These describe the wait in that queue. The start time of a delayed task stays.
             properties.expiration.reset();
-            headers.erase(due_in_header).erase(due_at_header);
+            headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
         }
         if (properties.user_id.value_or(by.login()) != by.login()) {
             properties.user_id.reset();
@@ -199,7 +292,7 @@ class mover {
             confirmed_.push_back(std::move(task));
             return;
         }
-        pass_.keep(std::move(task));
+        pass().keep(std::move(task));
         if (outcome.code() == reply_code::access_refused)
             stop(advise(outcome.code(), outcome.text(), target_.context()));
         else if (outcome.what() == publish_outcome::kind::unknown)
@@ -229,13 +322,14 @@ class mover {
             moved_count_ += confirmed_.size();
         for (browse::read_task& each : std::exchange(confirmed_, {}))
             if (problem)
-                pass_.keep(std::move(each));
+                pass().keep(std::move(each));
             else
-                pass_.reader().acknowledge(each.where, [](settle_result) {});
+                pass().reader().acknowledge(each.where, [](settle_result) {});
     }
 
     void stop(const advice& why) {
-        pass_.reader().stop();
+        if (!options_.is_search()) // which must copy the rest too, to keep their order
+            pass().reader().stop();
         if (!problem_)
             problem_ = why;
     }
@@ -274,7 +368,8 @@ class mover {
     const move_options& options_;
     std::string from_;
     move_target& target_;
-    browse::queue_pass pass_;
+    std::deque<browse::queue_pass> passes_; // one for each queue that is read
+    task_search search_;
     status::status_reader reader_;
     std::uint32_t room_ = 0;                   // in the current group
     std::vector<browse::read_task> confirmed_; // of that group
@@ -286,12 +381,23 @@ class mover {
 
 int run_move(const invocation& call) {
     move_options options;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 2, false);
+    command_line line;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 0, true, &line);
     if (!queues)
         return to_int(exit_code::ok);
+    if (queues->size() < (options.takes_retries ? 1U : 2U))
+        throw usage_error(options.takes_retries ? "FROM is missing"
+                                                : "give two queues, FROM and TO");
+    if (queues->size() > 2)
+        throw usage_error(fmt::format("unexpected argument '{}'", queues->at(2)));
+    if (!options.shared.create)
+        warn_if_typed(line, {"--queue-type"}, "without --create", options.shared.warnings);
+    if (options.checks.stops_in_doubt)
+        warn_if_typed(line, {"--unchecked"}, "with --cautious", options.shared.warnings);
+    options.selection = make_selection(options.selected);
     const std::string& from = queues->front();
     const std::string& to = queues->back();
-    if (from == to && !options.has_target_broker())
+    if (from == to && !options.has_target_broker() && !options.takes_retries)
         throw usage_error("FROM and TO are the same queue; for another broker, give --to-url");
     session run(call, options.shared);
     std::optional<connection_pool> other_broker;

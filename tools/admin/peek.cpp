@@ -1,6 +1,8 @@
 #include <admin/commands.hpp>
 
+#include <admin/idle_check.hpp>
 #include <admin/work_queue_pass.hpp>
+#include <cli/selection_options.hpp>
 #include <cli/takes.hpp>
 #include <console/text_table.hpp>
 #include <task_format/task_line.hpp>
@@ -22,10 +24,12 @@ namespace taskwire::tools::admin {
 namespace {
 
 constexpr std::uint64_t shown_count_max = 10'000;
+constexpr std::uint64_t ordered_count_max = 10'000; // a longer queue takes too long to copy
 constexpr std::size_t shown_body_size_max = 200;
 
 struct peek_options {
     shared_options shared;
+    selection_options selected;
     std::uint64_t count = 10;
     bool is_json = false;
     bool copies = false;
@@ -36,7 +40,7 @@ command_table table_of(peek_options& out) {
         .summary = "show the first tasks of a queue without consuming them",
         .usage = {"[OPTIONS] QUEUE"},
         .examples = {{"taskwire peek mails", "the first ten tasks"},
-                     {"taskwire peek -n 50 mails", "the first fifty"},
+                     {"taskwire peek --match bob@ mails", "those with this text in the body"},
                      {"taskwire peek --json mails | jq -r .body", "their whole bodies"}},
         .description =
             {"AMQP cannot browse a queue, so this command takes the tasks that it shows, and puts "
@@ -47,14 +51,19 @@ command_table table_of(peek_options& out) {
              "is replaced with a confirmed copy at the end of the queue. A copy loses its "
              "exchange, routing key and x-death header, and its TTL starts again. Workers restore "
              "what they need, but other applications do not, so their queues are copied only with "
-             "--copy."},
-        .common_options = {"--limit", "--json", "--copy", "--url"},
-        .statuses = with_usual_statuses(
-            {{"0", "Success."}, {"75", "The queue cannot be read now, or a signal came."}}),
-        .caution = "The tasks shown are hidden from workers for a moment, and are then marked as\n"
-                   "redelivered. If a requeue could use up a limit or count as a crash, they are\n"
-                   "copied to the end of the queue instead, and their TTL restarts.\n"};
-    return make_table(
+             "--copy.",
+             "To keep the order of an idle or paused queue of up to 10,000 tasks, all its tasks "
+             "are then copied. With a selection, the whole queue is read."},
+        .common_options = {"--limit", "--match", "--json", "--copy", "--url"},
+        .statuses =
+            with_usual_statuses({{"0", "Success."},
+                                 {"1", "An id was not found."},
+                                 {"75", "The queue cannot be read now, or a signal came."}}),
+        .caution =
+            "The tasks shown are hidden from workers for a moment, and are then marked as\n"
+            "redelivered. If a requeue could use up a limit or count as a crash, they are\n"
+            "copied instead, and their TTL restarts. Only an idle queue then keeps its order.\n"};
+    command_table table = make_table(
         "peek", std::move(help),
         {{"-n,--limit", takes::number(out.count, {1, shown_count_max}), "Show up to N tasks"},
          {"--json", takes::nothing(out.is_json), "Print whole tasks as JSON lines",
@@ -62,6 +71,8 @@ command_table table_of(peek_options& out) {
          {"--copy", takes::nothing(out.copies),
           "Put back copies, even if that alters the messages"}},
         out.shared);
+    add_selection_options(table, out.selected);
+    return table;
 }
 
 /// The tasks that are shown. They are printed once all are back in the queue.
@@ -118,17 +129,133 @@ std::optional<advice> choose_way_back(reporter& log, bool copies, const source_q
     return advice{fmt::format("'{}' was not read: it may belong to another application, and on "
                               "this broker a requeue counts towards its delivery limit",
                               source.name),
-                  "--copy replaces the messages shown with copies at the end of the queue, which "
+                  "--copy replaces the messages read with copies at the end of the queue, which "
                   "lose their exchange, routing key, x-death and user_id",
                   exit_code::configuration};
 }
 
-asio::awaitable<void> show_task(browse::queue_pass& pass, peek_result& out, bool is_json,
-                                browse::read_task task) {
-    out.add(task.message, is_json);
-    pass.keep(std::move(task));
-    co_return;
-}
+/// Reads the tasks to show. A copy goes to the end of the queue, so the order stays only if all
+/// tasks are copied or none. Where that is possible, it holds the tasks until one needs a copy.
+/// *Lifetimes*: what it gets by reference is borrowed.
+class peeker {
+  public:
+    peeker(session& run, const peek_options& options, const task_selection& selection,
+           std::string queue)
+        : session_(run),
+          options_(options),
+          queue_(std::move(queue)),
+          pass_(run.pool(), run.log()),
+          search_(selection),
+          is_search_(!selection.is_everything()) {}
+
+    asio::awaitable<int> read() {
+        return pass_over(session_, {}, pass_,
+                         {.queue = queue_,
+                          .limit = options_.count,
+                          .visit = std::bind_front(&peeker::visit, this),
+                          .make_room = [this] { return release_held(); },
+                          .conclude = [this] { return release_held(); }},
+                         std::bind_front(&peeker::adapt, this));
+    }
+
+    const peek_result& result() const { return result_; }
+    bool was_interrupted() const { return pass_.signal() != 0; }
+
+    /// "" if the order is as it was.
+    std::string describe_reordering() {
+        const std::uint64_t copied = pass_.replaced_count();
+        if (copied == 0 || copied >= ready_count())
+            return {};
+        return fmt::format("; {} moved to the end of the queue{}", grouped(copied), why_reordered_);
+    }
+
+    /// Returns the exit status.
+    exit_code summarize() {
+        reporter& log = session_.log();
+        const bool is_complete = !is_search_ || check_search_is_complete(log, pass_, queue_);
+        const bool has_all_ids = search_.report(log, fmt::format("ready task in '{}'", queue_));
+        const std::string matches =
+            is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
+        log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
+                              grouped(ready_count()), queue_, describe_reordering()));
+        if (!is_complete)
+            return exit_code::temporary;
+        return has_all_ids ? exit_code::ok : exit_code::failed_tasks;
+    }
+
+  private:
+    enum class way_back { each_alone, undecided, copy_all };
+
+    std::uint64_t ready_count() {
+        return std::max<std::uint64_t>(pass_.reader().count().value_or(0), result_.count());
+    }
+
+    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+        if (auto obstacle = choose_way_back(session_.log(), options_.copies, source, plan))
+            return obstacle;
+        if (is_search_) {
+            plan_search(pass_, plan);
+        } else if (source.is_ours && plan.keeping.copy != nullptr) {
+            needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
+            plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
+        }
+        return std::nullopt;
+    }
+
+    asio::awaitable<bool> check_order(std::function<asio::awaitable<bool>()> approve) {
+        bool can_keep_order = ready_count() <= ordered_count_max;
+        if (can_keep_order && ready_count() > options_.count)
+            can_keep_order = co_await is_queue_idle(pass_.copies(), queue_);
+        if (can_keep_order)
+            way_ = way_back::undecided;
+        else if (ready_count() > ordered_count_max)
+            why_reordered_ =
+                fmt::format(", because it has more than {}", grouped(ordered_count_max));
+        else
+            why_reordered_ = ", because it is not idle";
+        const bool is_approved = co_await approve();
+        co_return is_approved;
+    }
+
+    bool needs_copy(const delivery& task) const {
+        return way_ == way_back::copy_all || needs_copy_ == nullptr || needs_copy_(task);
+    }
+
+    asio::awaitable<void> visit(browse::read_task task) {
+        if (search_.check(task.message) && result_.count() < options_.count)
+            result_.add(task.message, options_.is_json);
+        if (way_ == way_back::undecided && needs_copy(task.message)) {
+            way_ = way_back::copy_all;
+            pass_.reader().read_all_in_parts();
+        }
+        held_.push_back(std::move(task));
+        if (way_ != way_back::undecided)
+            co_await release_held();
+    }
+
+    asio::awaitable<void> release_held() {
+        if (way_ == way_back::undecided)
+            way_ = way_back::each_alone;
+        for (browse::read_task& each : std::exchange(held_, {}))
+            if (needs_copy(each.message))
+                pass_.keep(std::move(each));
+            else
+                pass_.reader().keep(each.where);
+        co_return;
+    }
+
+    session& session_;
+    const peek_options& options_;
+    std::string queue_;
+    browse::queue_pass pass_;
+    task_search search_;
+    peek_result result_;
+    std::vector<browse::read_task> held_;
+    std::string why_reordered_;
+    bool (*needs_copy_)(const delivery&) = nullptr; // null: the pass decides
+    way_back way_ = way_back::each_alone;
+    bool is_search_;
+};
 
 } // namespace
 
@@ -137,22 +264,13 @@ int run_peek(const invocation& call) {
     const auto queues = parse_queues(call, table_of(options), options.shared, 1, false);
     if (!queues)
         return to_int(exit_code::ok);
+    const task_selection selection = make_selection(options.selected);
     session run(call, options.shared);
-    browse::queue_pass pass(run.pool(), run.log());
-    peek_result result;
-    const browse::pass_plan plan{
-        .queue = queues->front(),
-        .limit = options.count,
-        .visit = std::bind_front(show_task, std::ref(pass), std::ref(result), options.is_json)};
-    const int exit_status =
-        run.run(pass_over(run, {}, pass, plan,
-                          std::bind_front(choose_way_back, std::ref(run.log()), options.copies)));
-    const std::string copied =
-        pass.replaced_count() == 0
-            ? ""
-            : fmt::format("; {} moved to the end of the queue", grouped(pass.replaced_count()));
-    if (pass.signal() != 0)
-        run.log().warning("interrupted" + copied);
+    peeker tasks(run, options, selection, queues->front());
+    const int exit_status = run.run(tasks.read());
+    const peek_result& result = tasks.result();
+    if (tasks.was_interrupted())
+        run.log().warning("interrupted" + tasks.describe_reordering());
     if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);
@@ -162,11 +280,7 @@ int run_peek(const invocation& call) {
             : join_lines(align_rows(result.rows, "<>><"), out.is_tty ? out.width : 0);
     if (!print(text))
         return exit_by_signal(SIGPIPE);
-    const std::uint64_t present = pass.reader().count().value_or(0);
-    run.log().plain(fmt::format("{} of {} ready tasks in {}{}", grouped(result.count()),
-                                grouped(std::max(present, result.count())), queues->front(),
-                                copied));
-    return exit_status;
+    return to_int(tasks.summarize());
 }
 
 command_table peek_table() {

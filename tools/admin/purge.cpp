@@ -114,8 +114,9 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
         options.takes_ready && !held.empty())
         run.log().warning(held);
     if (!options.takes_ready && of.ready > 0U)
-        run.log().info(fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
-                                   status::count_of(of.ready.value_or(0), "ready task")));
+        run.log().important_warning(
+            fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
+                        status::count_of(of.ready.value_or(0), "ready task")));
     if (!options.takes_waiting && of.waiting.value_or(0) > 0)
         run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
                                    "deletes those too",

@@ -23,16 +23,18 @@ namespace taskwire::tools::admin {
 std::optional<std::vector<std::string>> parse_queues(const invocation& call,
                                                      const command_table& table,
                                                      shared_options& shared, std::size_t count_min,
-                                                     bool allows_more) {
+                                                     bool allows_more, command_line* parsed) {
     const command_line line = parse_command_line(table, call.arguments, shared.warnings);
     if (line.answer) {
         print(*line.answer);
         return std::nullopt;
     }
+    if (parsed != nullptr)
+        *parsed = line;
     check(shared);
     std::ranges::for_each(line.operands, check_queue);
     if (line.operands.size() < count_min)
-        throw usage_error(count_min > 1 ? "give two queues, FROM and TO" : "QUEUE is missing");
+        throw usage_error("QUEUE is missing");
     if (line.operands.size() > count_min && !allows_more)
         throw usage_error(fmt::format("unexpected argument '{}'", line.operands[count_min]));
     return line.operands;

@@ -18,11 +18,11 @@ namespace taskwire::tools::admin {
 
 /// Parses the arguments, and returns the operands as names of queues: `count_min` of them, or with
 /// `allows_more` any greater number. Returns nothing if it has printed the help instead.
+/// `parsed` gets the whole command line.
 /// *Errors*: throws usage_error.
-std::optional<std::vector<std::string>> parse_queues(const invocation& call,
-                                                     const command_table& table,
-                                                     shared_options& shared, std::size_t count_min,
-                                                     bool allows_more);
+std::optional<std::vector<std::string>>
+parse_queues(const invocation& call, const command_table& table, shared_options& shared,
+             std::size_t count_min, bool allows_more, command_line* parsed = nullptr);
 
 /// The table of such a subcommand. It reads the worker's section of a configuration file.
 command_table make_table(std::string name, command_help help, std::vector<option> options,

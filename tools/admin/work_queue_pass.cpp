@@ -4,6 +4,7 @@
 #include <browse/unknown_outcome.hpp>
 #include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>
+#include <units/number.hpp>
 
 #include <fmt/format.h>
 
@@ -51,10 +52,23 @@ bool is_failed_queue_name(const std::string& name) {
     return name.ends_with(failed_queue_of(""));
 }
 
+/// A work queue of ours dead-letters to its failed queue, whatever --failed-queue has called that.
+std::string failed_queue_named_in(const table& arguments, const std::string& queue) {
+    const auto text = [&arguments](const char* name) {
+        const auto value = arguments.find(name);
+        return value ? value->as_string() : std::nullopt;
+    };
+    if (is_failed_queue_name(queue))
+        return queue;
+    const auto target = text("x-dead-letter-routing-key");
+    const bool is_like_ours = text("x-dead-letter-exchange") == "" &&
+                              text("x-overflow") == "reject-publish" && !is_timer_queue(queue);
+    return target && is_like_ours ? std::string(*target) : failed_queue_of(queue);
+}
+
 asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue,
-                                          broker_version version) {
+                                          std::string failed, broker_version version) {
     const std::string roll_call = roll_call_queue_of(queue);
-    const std::string failed = is_failed_queue_name(queue) ? queue : failed_queue_of(queue);
     const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
     if (has_failed_queue)
         co_return true;
@@ -101,7 +115,10 @@ asio::awaitable<std::optional<advice>> examine_source(client on, control_channel
     const broker_version version = version_of(server);
     source.is_classic = kind == queue_kind::classic || (traits.is_complete && !traits.is_quorum);
     source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
-    source.is_ours = co_await is_used_by_taskwire(by, queue, version);
+    const std::string failed = failed_queue_named_in(found.arguments, queue);
+    source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);
+    if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
+        source.is_ours = co_await is_our_failed_queue(by, failed_queue_of(queue), version);
     co_return std::nullopt;
 }
 
@@ -148,11 +165,35 @@ std::optional<advice> requeue_foreign_messages(const source_queue& source,
     return std::nullopt;
 }
 
+void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
+    constexpr std::uint64_t requeued_count_max = 10'000;
+    plan.keeping.needs_copy = nullptr;
+    plan.limit = requeued_count_max;
+    if (plan.keeping.copy == nullptr)
+        return;
+    plan.on_alarm = browse::alarm_rule::refuse;
+    plan.approve = [&pass, approve = plan.approve] {
+        pass.reader().read_all_in_parts();
+        return approve();
+    };
+}
+
+bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue) {
+    const browse::queue_reader& reader = pass.reader();
+    if (reader.read() + reader.held_elsewhere() >= reader.count().value_or(0))
+        return true;
+    log.important_warning(fmt::format("only the first {} of {} tasks in '{}' were searched",
+                                      grouped(reader.read()), grouped(reader.count().value_or(0)),
+                                      queue));
+    return false;
+}
+
 asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt) {
     std::optional<advice> problem;
+    const bool owns_client = !on;
     try {
-        if (!on)
+        if (owns_client)
             on = co_await run.pool().open_main();
         problem = co_await read_source(on, pass, plan, adapt);
     } catch (const error& fault) {
@@ -163,8 +204,10 @@ asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass
             problem = advise(fault, context);
     }
     int exit_status = problem ? run.fail(*problem) : 0;
-    pass.copies().close();
-    co_await run.pool().disconnect(purpose::main);
+    if (owns_client) {
+        pass.copies().close();
+        co_await run.pool().disconnect(purpose::main);
+    }
     if (pass.signal() != 0)
         exit_status =
             pass.signal() == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);

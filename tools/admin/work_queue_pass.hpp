@@ -23,9 +23,15 @@ using pass_planner = std::function<std::optional<advice>(const source_queue&, br
 /// Workers would count a requeue as a crash. Other messages are better left as they are.
 std::optional<advice> requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan);
 
-/// Makes a pass over a queue, and then closes `on`; with a null client it opens one. It refuses a
-/// queue that reading could harm. Unless `adapt` decides otherwise, tasks that are kept go back as
-/// a worker would hand them back. Reports any problem, and returns the exit status.
+/// Completes a plan that looks for selected tasks. If the others are copied, it reads the whole
+/// queue, which keeps their order. Otherwise it must hold them all, so it reads a limited number.
+void plan_search(browse::queue_pass& pass, browse::pass_plan& plan);
+/// Warns and returns false if such a pass has ended before the end of the queue.
+bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue);
+
+/// Makes a pass over a queue; with a null client it opens one, and closes it afterwards. It refuses
+/// a queue that reading could harm. Unless `adapt` decides otherwise, tasks that are kept go back
+/// as a worker would hand them back. Reports any problem, and returns the exit status.
 asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt);
 

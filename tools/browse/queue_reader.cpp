@@ -89,6 +89,12 @@ asio::awaitable<std::optional<read_task>> queue_reader::next() {
     co_return std::nullopt;
 }
 
+void queue_reader::read_all_in_parts() {
+    is_in_parts_ = true;
+    if (count_)
+        limit_ = no_limit;
+}
+
 std::uint64_t queue_reader::expected_count() const {
     return count_ ? std::min<std::uint64_t>(*count_, limit_) : limit_ == no_limit ? 0 : limit_;
 }
@@ -101,7 +107,7 @@ bool queue_reader::is_full() const {
     }
     const auto open =
         std::ranges::count_if(pages_, [](const page& each) { return each.held > each.pinned; });
-    return open > 1 || (open > 0 && held_ > held_count_max / 2);
+    return open > 1 || (open > 0 && (is_in_parts_ || held_ > held_count_max / 2));
 }
 
 void queue_reader::note_repeat(std::uint64_t ahead, std::uint64_t queued_copies) {
@@ -166,6 +172,8 @@ std::size_t queue_reader::page_size() const {
     if (count_)
         size = std::min(size, *count_ + arrivals_ - read() + repeats_ahead_);
     size = std::min(size, limit_ - read() + repeats_ahead_);
+    if (is_in_parts_ && count_)
+        size = std::min<std::uint64_t>(size, std::max(*count_ / 2, 1U));
     if (!must_hold_all_) {
         const bool is_bound_lost = pinned_ + page_size_min > held_count_max;
         size = std::min<std::uint64_t>(size, held_count_max - (is_bound_lost ? 0 : held_));

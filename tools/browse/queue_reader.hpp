@@ -64,8 +64,11 @@ class queue_reader {
     asio::awaitable<std::optional<read_task>> next();
     /// True if messages must be acknowledged before more are read.
     bool is_full() const;
-    /// From now on it holds as many as there are.
-    void hold_all() { must_hold_all_ = true; }
+    /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
+    void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
+    /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
+    /// empty.
+    void read_all_in_parts();
     /// Reads no more than so many in all.
     void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
     /// How many it will read if nobody else takes any; 0 if that is unknown.
@@ -146,6 +149,7 @@ class queue_reader {
     std::size_t held_ = 0;
     std::size_t pinned_ = 0;
     std::uint64_t held_elsewhere_ = 0;
+    bool is_in_parts_ = false;
     bool must_hold_all_ = false;
     bool has_company_ = false;
     bool may_ask_ = true; // for the number of messages

@@ -4,9 +4,11 @@
 #include <cli/text_file.hpp>
 #include <cli/usage_error.hpp>
 #include <encoding/text.hpp>
+#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <sstream>
 
 namespace taskwire::tools {
@@ -22,6 +24,12 @@ void read_id_file(const std::string& path, task_selection::name_set& ids) {
     for (std::string line; std::getline(lines, line);)
         if (!trimmed(line).empty())
             ids.insert(line);
+}
+
+bool is_start_of_uuid(const std::string& text) {
+    const std::string uuid = make_uuid_v7(0, {});
+    return text.size() >= uuid.find('-') && text.size() < uuid.size() &&
+           time_of_uuid_v7(text + uuid.substr(text.size()));
 }
 
 } // namespace
@@ -71,6 +79,23 @@ task_selection make_selection(const selection_options& options) {
     return selection;
 }
 
+void report_missing_ids(reporter& log, std::string_view tasks, const std::vector<std::string>& ids,
+                        bool has_filters) {
+    for (std::size_t at = 0; at < std::min(ids.size(), reported_id_count_max); ++at)
+        log.error(fmt::format("no {} has the id '{}'{}", tasks, ids[at],
+                              has_filters ? " and matches the filters" : ""));
+    if (ids.size() > reported_id_count_max)
+        log.error(fmt::format("{} ids in all were not found", grouped(ids.size())));
+}
+
+void report_no_match(reporter& log, std::string_view tasks, const task_selection& selection) {
+    const bool may_be_regex =
+        selection.body_pattern.find_first_of("[(|+?\\") != std::string::npos ||
+        selection.body_pattern.find(".*") != std::string::npos;
+    log.warning(fmt::format("no {} matches the selection{}", tasks,
+                            may_be_regex ? "; --match knows only *, ^ and $" : ""));
+}
+
 bool task_search::check(const delivery& task) {
     if (!selection_.matches(task))
         return false;
@@ -84,24 +109,23 @@ void task_search::note_found(std::string_view id) {
         found_ids_.insert(*name);
 }
 
-bool task_search::report(reporter& log, std::string_view tasks) const {
-    std::size_t missing = 0;
-    if (selection_.ids) {
+std::vector<std::string> task_search::missing_ids() const {
+    std::vector<std::string> missing;
+    if (selection_.ids)
         for (const std::string& id : *selection_.ids)
-            if (!found_ids_.contains(id) && ++missing <= reported_id_count_max)
-                log.error(fmt::format("no {} has the id '{}'{}", tasks, id,
-                                      selection_.has_filters() ? " and matches the filters" : ""));
-    }
-    if (missing > reported_id_count_max)
-        log.error(fmt::format("{} ids in all were not found", grouped(missing)));
-    if (missing == 0 && found_count_ == 0 && !selection_.is_everything()) {
-        const bool may_be_regex =
-            selection_.body_pattern.find_first_of("[(|+?\\") != std::string::npos ||
-            selection_.body_pattern.find(".*") != std::string::npos;
-        log.warning(fmt::format("no {} matches the selection{}", tasks,
-                                may_be_regex ? "; --match knows only *, ^ and $" : ""));
-    }
-    return missing == 0;
+            if (!found_ids_.contains(id))
+                missing.push_back(id);
+    return missing;
+}
+
+bool task_search::report(reporter& log, std::string_view tasks) const {
+    const std::vector<std::string> missing = missing_ids();
+    report_missing_ids(log, tasks, missing, selection_.has_filters());
+    if (std::ranges::any_of(missing, is_start_of_uuid))
+        log.info("only taskwire failed takes the start of an id; its --json prints whole ids");
+    if (missing.empty() && found_count_ == 0 && !selection_.is_everything())
+        report_no_match(log, tasks, selection_);
+    return missing.empty();
 }
 
 } // namespace taskwire::tools

@@ -27,6 +27,11 @@ void add_selection_options(command_table& table, selection_options& out);
 /// Reads the file of ids, if there is one. *Errors*: throws usage_error.
 task_selection make_selection(const selection_options& options);
 
+/// `tasks` says what was searched: "ready task in 'mails'".
+void report_missing_ids(reporter& log, std::string_view tasks, const std::vector<std::string>& ids,
+                        bool has_filters);
+void report_no_match(reporter& log, std::string_view tasks, const task_selection& selection);
+
 /// Applies a selection, and remembers what it has found. *Lifetimes*: the selection is borrowed.
 class task_search {
   public:
@@ -37,9 +42,10 @@ class task_search {
     /// Records a selected task that somebody else has found.
     void note_found(std::string_view id);
     std::uint64_t found_count() const { return found_count_; }
+    std::vector<std::string> missing_ids() const;
 
-    /// Reports the ids that were not found, or that nothing matches. `tasks` says what was
-    /// searched: "ready task in 'mails'". Returns false if an id was not found.
+    /// Reports the ids that were not found, or that nothing matches. Returns false in the first
+    /// case.
     bool report(reporter& log, std::string_view tasks) const;
 
   private:

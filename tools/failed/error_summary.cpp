@@ -31,11 +31,22 @@ std::string pattern_of(std::string_view error) {
     return result;
 }
 
+std::string_view summarized(std::string_view error) {
+    return error.empty() ? "(no error is recorded)" : error.substr(0, cause_size_max);
+}
+
 } // namespace
+
+bool is_printed_as(std::string_view error, std::string_view text) {
+    if (error.empty())
+        return text == summarized(error);
+    return printable(error).find(text) != std::string::npos ||
+           printable(pattern_of(summarized(error))).find(text) != std::string::npos;
+}
 
 void error_summary::add(std::string_view error) {
     ++count_;
-    error = error.empty() ? "(no error is recorded)" : error.substr(0, cause_size_max);
+    error = summarized(error);
     std::string pattern = pattern_of(error);
     if (causes_.size() == cause_count_max && !causes_.contains(pattern))
         return;

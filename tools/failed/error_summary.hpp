@@ -8,6 +8,9 @@
 
 namespace taskwire::tools::failed {
 
+/// True if `text` is a part of this error as the list or the summary prints it.
+bool is_printed_as(std::string_view error, std::string_view text);
+
 /// Counts failed tasks by their errors. Errors that differ only in numbers, paths, addresses or
 /// quoted words have one cause. Its memory is bounded.
 class error_summary {

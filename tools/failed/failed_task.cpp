@@ -5,6 +5,7 @@
 #include <task_format/message_copy.hpp>
 #include <task_format/task_line.hpp>
 #include <task_format/task_parser.hpp>
+#include <task_format/task_selection.hpp>
 
 #include <taskwire/printable.hpp>
 
@@ -53,11 +54,8 @@ std::string start_of(std::string_view body) {
 } // namespace
 
 failed_task describe(const delivery& task) {
-    const auto properties = task.properties();
     failed_task result;
-    result.id = message_id_of(properties).value_or("");
-    if (result.id.empty())
-        result.id = sha256_hex(task.body());
+    result.id = task_id_of(task);
     result.body_size = task.body().size();
     result.body_start = start_of(task.body());
     failure_record failure = failure_of(task);

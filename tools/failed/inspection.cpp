@@ -50,6 +50,7 @@ inspection::inspection(asio::io_context& io, failed_options& options, const conn
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
       pool_(strand_, to, options.shared.url_file, say),
       pass_(pool_, say),
+      search_(options.tasks),
       names_(options.ids),
       now_s_(seconds_since_1970()) {}
 
@@ -71,15 +72,15 @@ asio::awaitable<void> inspection::work() {
     } catch (const error& fault) {
         failure.emplace(fault);
     }
-    const bool changes = options_.what == action::retry || options_.what == action::remove;
-    if (failure && changes && result_.matched > 0 && failure->code() == errc::request_timed_out)
+    if (failure && options_.changes_tasks() && result_.matched > 0 &&
+        failure->code() == errc::request_timed_out)
         fail(advise_on_change(*failure, context_, "list the failed tasks to see which are left"));
     else if (failure)
         fail(advise(*failure, context_));
     result_.ended_by = pass_.signal();
     if (has_looked_) {
-        if (!result_.is_cut_short())
-            result_.missing = names_.missing();
+        if (!result_.is_cut_short() && !result_.has_reached_limit)
+            result_.missing = options_.tasks.ids ? search_.missing_ids() : names_.missing();
         result_.ambiguous = names_.ambiguous();
         if (!result_.ambiguous.empty())
             result_.shown.clear();
@@ -183,11 +184,13 @@ asio::awaitable<void> inspection::explain_missing_queue() {
 
 /// Asks before all tasks are deleted.
 asio::awaitable<bool> inspection::is_wanted() {
-    if (options_.what != action::remove || !options_.ids.empty() || options_.is_confirmed)
+    if (!options_.needs_confirmation())
         co_return true;
     const auto count = pass_.reader().count();
-    say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ",
-                                  options_.which.is_everything() ? "all" : "the matches among the",
+    std::string share = options_.has_filters() ? "the matches among the" : "all";
+    if (options_.count_max != 0)
+        share = fmt::format("up to {} of {}", grouped(options_.count_max), share);
+    say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ", share,
                                   count ? grouped(*count) : "", options_.failed_queue));
     const bool is_confirmed = co_await await_yes(strand_);
     co_return is_confirmed;
@@ -202,7 +205,10 @@ asio::awaitable<void> inspection::consider(read_task task) {
     auto fit = id_finder::match::none;
     const std::string origin = source_queue_of(task.message);
     const bool is_foreign = !origin.empty() && origin != options_.queue;
-    const bool is_selected = !is_foreign && options_.which.takes(about, now_s_);
+    const bool is_selected =
+        !is_foreign && options_.which.takes(about, now_s_) && search_.check(task.message);
+    if (options_.what == action::list && !options_.json)
+        result_.short_ids.add(about.id, pass_.skips_rest());
     if (is_selected && options_.shows_summary) // also beyond --limit
         result_.errors.add(about.error);
     if (!pass_.skips_rest()) {
@@ -213,7 +219,8 @@ asio::awaitable<void> inspection::consider(read_task task) {
             fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
     }
     result_.matched += fit != id_finder::match::none ? 1 : 0;
-    if (fit == id_finder::match::whole) {
+    if (fit == id_finder::match::whole ||
+        (fit == id_finder::match::part && options_.what == action::list)) {
         co_await treat(std::move(task), std::move(about));
     } else if (fit == id_finder::match::none) {
         pass_.keep(std::move(task));
@@ -236,13 +243,15 @@ void inspection::show(const delivery& task) {
 }
 
 asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
+    if (++treated_count_ == options_.count_max) {
+        result_.has_reached_limit = true;
+        pass_.skip_rest();
+    }
     switch (options_.what) {
     case action::list:
         result_.listed.push_back(std::move(about));
         if (options_.json && options_.body_only)
             append_whole_task(result_.shown, task.message);
-        if (options_.count_max != 0 && result_.listed.size() >= options_.count_max)
-            pass_.skip_rest();
         break;
     case action::show:
         show(task.message);

@@ -52,9 +52,11 @@ class inspection {
     client client_;
     browse::queue_pass pass_;
     uuid_source new_ids_;
+    task_search search_;
     id_finder names_;
     std::vector<browse::read_task> candidates_; // a name fits a part of their ids
     std::uint64_t now_s_;
+    std::uint64_t treated_count_ = 0;
     bool has_looked_ = false; // into the queue
     inspection_result result_;
 };

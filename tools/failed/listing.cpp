@@ -1,6 +1,7 @@
 #include <failed/listing.hpp>
 
 #include <console/text_table.hpp>
+#include <encoding/text.hpp>
 #include <failed/selection.hpp>
 #include <task_format/task_line.hpp>
 #include <units/size.hpp>
@@ -34,6 +35,8 @@ row cells_of(const failed_task& task, std::size_t id_size) {
     const auto local = [](std::uint64_t since_1970_s) {
         return fmt::format("{:%F %T}", fmt::localtime(static_cast<std::time_t>(since_1970_s)));
     };
+    while (shortened(task.id, id_size).size() < std::min(id_size, task.id.size()))
+        ++id_size; // half a character could not be pasted
     return {printable(std::string_view(task.id).substr(0, id_size)),
             task.failed_at_s != 0 ? local(task.failed_at_s) : "-",
             task.attempts ? std::to_string(*task.attempts) : "-",
@@ -74,13 +77,13 @@ void append_field(std::string& out, const std::string& name, const json& value,
 
 } // namespace
 
-bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max,
-                  const line_sink& to) {
+bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, const line_sink& to,
+                  std::size_t id_size_min) {
     std::vector<std::string_view> ids;
     ids.reserve(tasks.size());
     for (const failed_task& each : tasks)
         ids.emplace_back(each.id);
-    const std::size_t id_size = distinct_size(std::move(ids));
+    const std::size_t id_size = std::max(distinct_size(std::move(ids)), id_size_min);
     const row headings{"ID", "FAILED", "TRIES", "EXIT", "SIZE", "BODY", "ERROR"};
     std::array<std::size_t, column_count> widths{};
     const auto widen = [&widths](const row& cells) {

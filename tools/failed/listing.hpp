@@ -18,7 +18,8 @@ using line_sink = std::function<bool(const std::string& lines)>;
 /// A line for each task, below a line of headings. Ids are cut to the size at which they differ,
 /// and lines to `width_max` columns; 0: not at all. The body is left out where it would crowd out
 /// the error. Returns false if `to` has done so.
-bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, const line_sink& to);
+bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, const line_sink& to,
+                  std::size_t id_size_min = 0);
 
 /// An object in one line.
 std::string render_line(const nlohmann::ordered_json& object);

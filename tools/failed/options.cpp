@@ -22,10 +22,11 @@ std::string parse_age(const std::string& text, std::chrono::seconds& out) {
     return fault;
 }
 
-option_group selection_options(failed_options& out) {
-    return {"Selection",
+option_group failure_options(failed_options& out) {
+    return {"Failures",
             {{"--error", takes::parsed("REGEX", out.which.error, parse_pattern),
-              "Select tasks whose error matches REGEX (grep -E)"},
+              "Select tasks whose error matches REGEX (grep -E)",
+              "An error that you paste from the list or the summary also selects its tasks."},
              {"--exit", takes::number(out.which.exit_status, {0, 255}),
               "Select tasks whose command exited with status N"},
              {"--older", takes::parsed("TIME", out.which.older_than, parse_age),
@@ -42,7 +43,8 @@ option_group selection_options(failed_options& out) {
 
 option_group action_options(failed_options& out) {
     return {"Actions",
-            {{"--limit", takes::number(out.count_max, {0}), "List at most N tasks; 0 lists all"},
+            {{"--limit", takes::number(out.count_max, {0}), "List at most N tasks; 0 lists all",
+              "On the command line, it also limits retry and rm, which otherwise take all."},
              {"--json", takes::nothing(out.json), "Print one JSON object per task (ls and show)"},
              {"--body", takes::nothing(out.body_only), "With show, print only the body",
               "With ls --json, print whole tasks in the format of taskwire producer --jsonl."},
@@ -50,13 +52,14 @@ option_group action_options(failed_options& out) {
               "Do not ask for confirmation before rm all"}}};
 }
 
-command_table table_of(failed_options& out) {
+command_table table_of(failed_options& out, selection_options& selected) {
     command_table table{.name = "failed",
                         .help = help_text(),
-                        .groups = {selection_options(out), action_options(out)},
+                        .groups = {failure_options(out), action_options(out)},
                         .section = "worker",
                         .operands = "a QUEUE or ID",
                         .actions = {"ls", "show", "retry", "rm"}};
+    add_selection_options(table, selected);
     add_shared_options(table, out.shared, {.has_queue_type = false});
     return table;
 }
@@ -76,33 +79,44 @@ action parse_action(const std::string& word) {
 }
 
 /// QUEUE, what to do, and with which tasks.
-void take_operands(std::vector<std::string> words, failed_options& out) {
+void take_operands(std::vector<std::string> words, selection_options selected,
+                   failed_options& out) {
     if (words.empty())
         throw usage_error("QUEUE is missing");
     check_queue(words.front());
     out.queue = words.front();
-    out.shows_summary = words.size() == 1 && !out.json;
+    out.shows_summary = words.size() == 1 && !out.json && selected.ids.empty();
     if (words.size() > 1) {
         out.what = parse_action(words[1]);
         out.ids.assign(words.begin() + 2, words.end());
     }
-    const bool means_all = out.ids == std::vector<std::string>{"all"};
-    switch (out.what) {
-    case action::list:
-        if (!out.ids.empty())
-            throw usage_error("ls takes no ID; use show for one task");
-        return;
-    case action::show:
-        if (out.ids.size() != 1)
-            throw usage_error("show takes one ID");
-        return;
-    case action::retry:
-    case action::remove:
-        if (out.ids.empty())
-            throw usage_error("give the IDs of the tasks, or 'all'");
-        if (means_all)
-            out.ids.clear();
-    }
+    if (out.what == action::list && !out.ids.empty())
+        throw usage_error("ls takes no ID; use show for one task");
+    const bool means_all = out.changes_tasks() && out.ids == std::vector<std::string>{"all"};
+    if (!means_all)
+        selected.ids.insert(selected.ids.end(), out.ids.begin(), out.ids.end());
+    out.ids.clear();
+    if (selected.id_file.empty()) // a file has whole ids, which must not match as prefixes
+        out.ids.swap(selected.ids);
+    out.tasks = make_selection(selected);
+    if (out.what == action::show && out.ids.size() != 1)
+        throw usage_error("show takes one ID");
+    if (out.changes_tasks() && !means_all && !out.names_tasks())
+        throw usage_error("give the IDs of the tasks, or 'all'");
+}
+
+void warn_of_unused_options(const command_line& line, failed_options& options) {
+    std::vector<std::string>& warnings = options.shared.warnings;
+    if (options.changes_tasks())
+        warn_if_typed(line, {"--json", "--body"}, "with retry and rm", warnings);
+    if (options.what != action::remove)
+        warn_if_typed(line, {"--yes"}, "without rm", warnings);
+    if (options.what == action::list && !options.json)
+        warn_if_typed(line, {"--body"}, "without show or --json", warnings);
+    if (options.what == action::show)
+        warn_if_typed(line, {"--limit"}, "with show", warnings);
+    if (options.what == action::show && options.body_only)
+        warn_if_typed(line, {"--json"}, "with show --body", warnings);
 }
 
 } // namespace
@@ -110,11 +124,15 @@ void take_operands(std::vector<std::string> words, failed_options& out) {
 std::optional<std::string> parse_failed_options(const std::vector<std::string>& arguments,
                                                 failed_options& out) {
     failed_options options;
+    selection_options selected;
     const command_line line =
-        parse_command_line(table_of(options), arguments, options.shared.warnings);
+        parse_command_line(table_of(options, selected), arguments, options.shared.warnings);
     if (line.answer)
         return line.answer;
-    take_operands(line.operands, options);
+    take_operands(line.operands, std::move(selected), options);
+    if (options.changes_tasks() && !line.typed.contains("--limit"))
+        options.count_max = 0;
+    warn_of_unused_options(line, options);
     check(options.shared);
     if (options.failed_queue.empty())
         options.failed_queue = failed_queue_of(options.queue);
@@ -124,7 +142,8 @@ std::optional<std::string> parse_failed_options(const std::vector<std::string>& 
 
 command_table manual_table() {
     static failed_options options;
-    return table_of(options);
+    static selection_options selected;
+    return table_of(options, selected);
 }
 
 } // namespace taskwire::tools::failed

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cli/selection_options.hpp>
 #include <cli/shared_options.hpp>
 #include <failed/selection.hpp>
 #include <task_format/retry_delays.hpp>
@@ -19,14 +20,22 @@ struct failed_options {
     std::string queue;
     std::string failed_queue;
     action what = action::list;
-    std::vector<std::string> ids; // none: all tasks
+    std::vector<std::string> ids; // whole or abbreviated; none: all tasks
+    task_selection tasks;
     selection which;
     retry_delays retries;         // the workers'; they name the retry queues
-    std::size_t count_max = 1000; // of tasks that `ls` lists; 0: no limit
+    std::size_t count_max = 1000; // of tasks to list, retry or delete; 0: no limit
     bool shows_summary = false;   // of the errors; no action was named
     bool json = false;
     bool body_only = false;    // `show`
     bool is_confirmed = false; // --yes
+
+    bool changes_tasks() const { return what == action::retry || what == action::remove; }
+    bool names_tasks() const { return !ids.empty() || tasks.ids; }
+    bool has_filters() const { return !which.is_everything() || tasks.has_filters(); }
+    bool needs_confirmation() const {
+        return what == action::remove && !names_tasks() && !is_confirmed;
+    }
 };
 
 /// Reads the command line (without the words before QUEUE), the environment and the file of

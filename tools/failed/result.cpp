@@ -18,7 +18,7 @@ std::string count_listed(const inspection_result& result, const failed_options& 
     const std::size_t count = result.listed.size();
     if (result.ended_by != 0)
         return fmt::format("{} listed", count);
-    if (count == 0 && options.which.is_everything() && result.skipped.empty() &&
+    if (count == 0 && !options.has_filters() && !options.names_tasks() && result.skipped.empty() &&
         !result.is_partial())
         return fmt::format("no tasks in {}", options.failed_queue);
     std::string line = fmt::format("{} of {} tasks in {}", grouped(count), grouped(result.present),
@@ -55,10 +55,13 @@ std::vector<std::string> render_hints(const inspection_result& result,
     }
     if (unnamed > 0)
         hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
+    if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)
+        hints.push_back(fmt::format("stopped at --limit {}", options.count_max));
     if (result.waiting > 0) {
-        hints.push_back(fmt::format("{} of '{}' {} still waiting for a retry or a delayed start",
-                                    count_tasks(result.waiting), options.queue,
-                                    result.waiting == 1 ? "is" : "are"));
+        hints.push_back(fmt::format(
+            "{} of '{}' {} still waiting for a retry or a delayed start{}",
+            count_tasks(result.waiting), options.queue, result.waiting == 1 ? "is" : "are",
+            options.what == action::retry ? "; taskwire move --retries runs retries now" : ""));
     }
     return hints;
 }

@@ -18,15 +18,17 @@ namespace taskwire::tools::failed {
 struct inspection_result {
     std::deque<failed_task> listed = {};
     error_summary errors = {};
-    std::string shown = {};                // the output of `show` and `ls --json --body`
-    std::uint64_t checked = 0;             // tasks that were compared with the conditions and names
-    std::uint64_t matched = 0;             // tasks that fit the conditions and a name, if any
-    std::uint64_t done = 0;                // retried or deleted
-    std::uint64_t not_done = 0;            // stay in the failed queue
-    std::uint64_t present = 0;             // tasks that were in the failed queue
-    std::uint64_t held_elsewhere = 0;      // of these, taken by another reader
-    bool has_company = false;              // another reader may hold more
-    std::vector<std::string> missing = {}; // names that fit no task
+    id_abbreviation short_ids = {};
+    std::string shown = {};           // the output of `show` and `ls --json --body`
+    std::uint64_t checked = 0;        // tasks that were compared with the conditions and names
+    std::uint64_t matched = 0;        // tasks that fit the conditions and a name, if any
+    std::uint64_t done = 0;           // retried or deleted
+    std::uint64_t not_done = 0;       // stay in the failed queue
+    std::uint64_t present = 0;        // tasks that were in the failed queue
+    std::uint64_t held_elsewhere = 0; // of these, taken by another reader
+    bool has_reached_limit = false;
+    bool has_company = false;                          // another reader may hold more
+    std::vector<std::string> missing = {};             // names that fit no task
     std::vector<std::string> ambiguous = {};           // names that fit several ids
     std::map<std::string, std::uint64_t> skipped = {}; // tasks of other queues, by queue
     std::uint64_t waiting = 0;             // in retry queues; counted if has_found_none()

@@ -42,7 +42,8 @@ bool print(const inspection_result& result, const failed_options& options, repor
             if (is_old_name && say.verbosity() >= 0)
                 say.line().print(summary);
         }
-        return result.listed.empty() || render_table(result.listed, width_max, write);
+        return result.listed.empty() ||
+               render_table(result.listed, width_max, write, result.short_ids.size());
     }
     for (const failed_task& each : result.listed)
         if (!write(render_line(to_json(each))))
@@ -51,8 +52,11 @@ bool print(const inspection_result& result, const failed_options& options, repor
 }
 
 void explain(const inspection_result& result, const failed_options& options, reporter& say) {
-    for (const std::string& each : result.missing)
-        say.error(fmt::format("no task in '{}' has the id '{}'", options.failed_queue, each));
+    const std::string searched = fmt::format("task in '{}'", options.failed_queue);
+    report_missing_ids(say, searched, result.missing, options.has_filters());
+    if (result.has_found_none() && result.missing.empty() &&
+        (options.has_filters() || options.names_tasks()))
+        report_no_match(say, searched, options.tasks);
     for (const std::string& each : result.ambiguous) {
         say.error(fmt::format("several tasks have ids that start or end with {}", each),
                   "give more of the id; ls --json shows full ids");
@@ -76,8 +80,7 @@ int run(const invocation& call) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    const bool deletes_all = options.what == action::remove && options.ids.empty();
-    if (deletes_all && !options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
+    if (options.needs_confirmation() && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("rm all needs --yes when stdin is not a terminal");
     const connect_options to = resolve(options.shared, call.tool);
     console out(call.tool, options.shared, to);

@@ -1,6 +1,7 @@
 #include <failed/selection.hpp>
 
 #include <broker/file_name.hpp>
+#include <failed/error_summary.hpp>
 
 #include <algorithm>
 #include <array>
@@ -13,8 +14,13 @@ constexpr std::size_t shown_id_size_min = 8;
 
 } // namespace
 
+bool error_pattern::matches(const std::string& error) const {
+    return (regex && ::regexec(regex.get(), error.c_str(), 0, nullptr, 0) == 0) ||
+           is_printed_as(error, text);
+}
+
 bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
-    if (error && ::regexec(error.get(), task.error.c_str(), 0, nullptr, 0) != 0)
+    if (error && !error->matches(task.error))
         return false;
     if (exit_status && task.exit_status != exit_status)
         return false;
@@ -22,15 +28,17 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
            task.failed_at_s + static_cast<std::uint64_t>(older_than->count()) <= now_s;
 }
 
-std::string parse_pattern(const std::string& text, std::shared_ptr<const regex_t>& out) {
+std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
     const auto compiled = std::make_shared<regex_t>();
     const int fault = ::regcomp(compiled.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
-    if (fault != 0) {
+    if (fault != 0 && text.find(' ') == std::string::npos) { // a pasted error has several words
         std::array<char, 200> why{};
         ::regerror(fault, compiled.get(), why.data(), why.size());
         return "'" + text + "' is not a valid regular expression: " + why.data();
     }
-    out = {compiled.get(), [compiled](const regex_t*) { ::regfree(compiled.get()); }};
+    error_pattern& pattern = out.emplace(error_pattern{text, nullptr});
+    if (fault == 0)
+        pattern.regex = {compiled.get(), [compiled](const regex_t*) { ::regfree(compiled.get()); }};
     return {};
 }
 
@@ -108,6 +116,16 @@ std::size_t distinct_size(std::vector<std::string_view> ids) {
         }
     }
     return size;
+}
+
+void id_abbreviation::add(const std::string& id, bool is_complete) {
+    const auto next = ids_.lower_bound(id);
+    if (next != ids_.end())
+        size_ = std::max(size_, distinct_size({id, *next}));
+    if (next != ids_.begin())
+        size_ = std::max(size_, distinct_size({id, *std::prev(next)}));
+    if (!is_complete)
+        ids_.insert(next, id);
 }
 
 } // namespace taskwire::tools::failed

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -16,9 +17,17 @@
 
 namespace taskwire::tools::failed {
 
-/// The conditions that the user has set; a task must meet all of them.
+/// Matches a part of an error, as a regular expression or as text that was pasted from our output.
+struct error_pattern {
+    std::string text;
+    std::shared_ptr<const regex_t> regex; // null if the text is not a valid one
+
+    bool matches(const std::string& error) const;
+};
+
+/// The conditions on a task's failure; a task must meet all of them.
 struct selection {
-    std::shared_ptr<const regex_t> error = {}; // matches a part of the error line
+    std::optional<error_pattern> error = {};
     std::optional<int> exit_status = {};
     std::optional<std::chrono::seconds> older_than = {}; // since it failed
 
@@ -28,7 +37,7 @@ struct selection {
 
 /// Parses a regular expression as grep -E does. Errors: returns what is wrong, "" if nothing is;
 /// `out` is then assigned.
-std::string parse_pattern(const std::string& text, std::shared_ptr<const regex_t>& out);
+std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out);
 
 /// A search for the tasks that the user has named: by their ids, or by a part that fits one id
 /// only. A part is a beginning that is long enough, or the tag of the task's output. Whether it
@@ -71,5 +80,17 @@ class id_finder {
 /// The length at which the beginnings of all these ids differ, for a list that people read. It is
 /// at least 8; equal ids do not count.
 std::size_t distinct_size(std::vector<std::string_view> ids);
+
+/// The same length for a list that leaves tasks out, whose ids must not be confused either.
+class id_abbreviation {
+  public:
+    /// Once the list `is_complete`, ids are only compared, and take no memory.
+    void add(const std::string& id, bool is_complete);
+    std::size_t size() const { return size_; }
+
+  private:
+    std::set<std::string> ids_;
+    std::size_t size_ = 0;
+};
 
 } // namespace taskwire::tools::failed

@@ -100,6 +100,9 @@ std::optional<std::string> parse_topology_options(const std::vector<std::string>
         throw usage_error("--shared-limit needs --shared-jobs or --shared-rate");
     if (prunes && options.what != action::compare)
         throw usage_error("give either --print or --prune");
+    if (!prunes)
+        warn_if_typed(line, {"--old", "--yes", "--settle"}, "without --prune",
+                      options.shared.warnings);
     check(options.shared);
     options.what = prunes ? action::prune : options.what;
     out = std::move(options);

@@ -2,10 +2,12 @@
 
 #include <broker/broker_version.hpp>
 #include <broker/queues.hpp>
+#include <broker/related_queues.hpp>
 #include <task_format/format.hpp>
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -48,6 +50,20 @@ asio::awaitable<std::optional<advice>> find_flaw(connections& over, const work_q
         exit_code::configuration};
 }
 
+/// A worker on one of our retry or lease queues would put failed and delayed tasks into queues
+/// named after that one, where no command counts them.
+bool would_hide_tasks(const std::string& queue, const table& arguments,
+                      const worker_options& options) {
+    const std::string owner = owner_of(queue);
+    const auto target = arguments.find("x-dead-letter-routing-key");
+    if (!is_timer_queue(queue) || !target || target->as_string() != owner)
+        return false;
+    const auto is_its_time = [&queue](std::chrono::milliseconds time) {
+        return queue.ends_with(fmt::format(".{}", time.count()));
+    };
+    return options.runs_commands() || std::ranges::any_of(delay_queue_times(), is_its_time);
+}
+
 } // namespace
 
 bool depends_on_traits(const worker_options& options) {
@@ -83,7 +99,14 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
     const bool is_there = co_await may_exist(on, queue.name);
     if (is_there) {
         found = co_await inspect(over, queue, options,
-                                 depends_on_traits(options) || over.may_overflow());
+                                 depends_on_traits(options) || over.may_overflow() ||
+                                     is_timer_queue(queue.name));
+        if (would_hide_tasks(queue.name, found.arguments, options))
+            co_return advice{
+                fmt::format("'{}' holds the waiting tasks of '{}', and a worker could hide them",
+                            queue.name, owner_of(queue.name)),
+                "taskwire move --retries runs retries now, and taskwire cancel takes tasks out",
+                exit_code::configuration};
         auto flaw = co_await find_flaw(over, queue, options, found.may_be_stream);
         if (flaw)
             co_return *flaw;
