@@ -98,11 +98,12 @@ struct odd_value {
 const std::vector<odd_value>& odd_values() {
     static const std::vector<odd_value> all{
         {"", {}},
-        {"  ", {"TEXT", "STRING", "REGEX"}},
-        {std::string(300, 'x'), {"STRING", "REGEX", "LINE", "FILE..."}},
+        {"  ", {"TEXT", "STRING", "REGEX", "PATTERN"}},
+        {std::string(300, 'x'), {"STRING", "REGEX", "PATTERN", "ID", "LINE", "FILE..."}},
         {"gr\u00f6\u00dfe",
-         {"TEXT", "STRING", "REGEX", "LINE", "FILE...", "QUEUE", "NAME", "EXCHANGE", "KEY"}},
-        {"a\rb", {"TEXT", "STRING", "REGEX", "LINE", "FILE..."}}};
+         {"TEXT", "STRING", "REGEX", "PATTERN", "ID", "LINE", "FILE...", "QUEUE", "NAME",
+          "EXCHANGE", "KEY"}},
+        {"a\rb", {"TEXT", "STRING", "REGEX", "PATTERN", "LINE", "FILE..."}}};
     return all;
 }
 
