@@ -204,7 +204,9 @@ asio::awaitable<bool> copy_publisher::declare_once(target where) {
             co_return false;
         }
     } else {
-        co_await create_failed_queue(by_, queue);
+        const async_mutex::guard alone = co_await declaring_.lock();
+        if (!declared_.contains(queue)) // many tasks can fail at once
+            co_await create_failed_queue(by_, queue);
     }
     declared_.insert(queue);
     co_return true;

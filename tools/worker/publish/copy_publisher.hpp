@@ -74,6 +74,7 @@ class copy_publisher {
     reporter& say_;
     handlers tell_;
     high_priority_rungs high_priority_;
+    async_mutex declaring_;                 // the failed queue
     std::set<std::string> declared_;        // queues, as far as we know
     std::map<std::string, advice> refused_; // rungs, and why; an administrator may do it
     std::string told_;                      // the last problem, reported once
