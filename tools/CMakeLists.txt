@@ -60,7 +60,7 @@ taskwire_add_room(task_format
         task_selection.cpp trace_context.cpp
     USES taskwire_tools_encoding)
 taskwire_add_room(scheduler
-    SOURCES access.cpp ack_queue.cpp child_supervisor.cpp consumer_set.cpp
+    SOURCES access.cpp ack_queue.cpp cancellation.cpp child_supervisor.cpp consumer_set.cpp
         deliveries.cpp dispatch.cpp
         end_status.cpp endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp
         lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp
@@ -128,7 +128,7 @@ taskwire_add_room(worker
     SOURCES connections.cpp driver.cpp driver_actions.cpp run.cpp stop_watchdog.cpp task.cpp
         worker.cpp worker_events.cpp
         intake/ack_receipts.cpp intake/ack_sender.cpp intake/fetcher.cpp intake/in_flight.cpp
-        intake/queue_consumer.cpp intake/queue_setup.cpp
+        intake/cancellations.cpp intake/queue_consumer.cpp intake/queue_setup.cpp
         options/child_options.cpp options/command_check.cpp options/help_text.cpp
         options/option_table.cpp options/options.cpp options/result_options.cpp
         options/scheduling_options.cpp
@@ -160,7 +160,7 @@ taskwire_add_room(failed
     USES taskwire_tools_browse)
 taskwire_add_room(admin
     SOURCES delete.cpp move.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp
-        top.cpp wait.cpp work_queue_pass.cpp
+        cancel.cpp cancel_call.cpp top.cpp wait.cpp work_queue_pass.cpp
         idle_check.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology

@@ -33,6 +33,7 @@ taskwire_add_room_test(scheduler
     access_test.cpp breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp
     crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
     lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
+    scheduler_cancel_test.cpp
     scheduler_pause_test.cpp scheduler_results_test.cpp scheduler_test.cpp task_history_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
@@ -69,7 +70,7 @@ target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_too
 taskwire_add_test(tools.options fast COMMAND tools_options_test)
 
 # The help texts in the repository are those that the program prints.
-foreach(subcommand IN ITEMS producer worker status top wait peek move purge delete pause resume
+foreach(subcommand IN ITEMS producer worker status top wait peek move cancel purge delete pause resume
         failed topology check bench schedule)
     taskwire_add_test(tools.help-${subcommand} fast
         COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
@@ -120,6 +121,7 @@ add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
 add_worker_tests(extra EVERY_VERSION
     SUITES company cron delay lost_results result_faults rights scheduling shared_limits
         selection side_jobs status steering topology)
+add_worker_tests(extra EVERY_VERSION SUITES cancel)
 add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES hosting pairs secrets)
 taskwire_add_test(tools.tls default BROKER
     COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}

@@ -12,8 +12,8 @@ import tempfile
 import unittest
 
 TASKWIRE = pathlib.Path(sys.argv.pop(1)).resolve()
-SUBCOMMANDS = ["producer", "worker", "schedule", "status", "top", "wait", "peek", "move", "purge", "delete",
-               "pause", "resume", "failed", "topology", "check", "bench"]
+SUBCOMMANDS = ["producer", "worker", "schedule", "status", "top", "wait", "peek", "move", "cancel", "purge",
+               "delete", "pause", "resume", "failed", "topology", "check", "bench"]
 
 
 def run(*arguments, program=TASKWIRE, expect=0, **options):

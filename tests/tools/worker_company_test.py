@@ -3,13 +3,17 @@
 
 Usage: worker_company_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $TASKWIRE_TEST_SEED is the first seed, and $TASKWIRE_TEST_RUNS the number of seeds. Each run has its
-own queues, so several of these programs can share a broker.
+own queues, so several of these programs can share a broker. $TASKWIRE_TEST_OLD_WORKER names the
+taskwire-worker of a release without `cancel`, which then joins half of the runs of that command.
 """
 import collections
+import fcntl
 import json
 import os
 import pathlib
 import random
+import re
+import subprocess
 import time
 import unittest
 
@@ -19,6 +23,7 @@ from admin_support import AdminCase
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 FIRST_SEED = int(os.environ.get("TASKWIRE_TEST_SEED") or (time.time() if IS_LONG else 1))
 RUN_COUNT = int(os.environ.get("TASKWIRE_TEST_RUNS") or (20 if IS_LONG else 2))
+OLD_WORKER = os.environ.get("TASKWIRE_TEST_OLD_WORKER")
 RETRY = ("--retry", "100ms")
 WITHIN = ("--within", "10s")  # for a loaded machine
 
@@ -141,6 +146,115 @@ class Company(SeededCase):
             self.assertIn(each.returncode, (0, 75), err)  # 75: it has handed tasks back
 
 
+class Cancelling(SeededCase):
+    """A third of the runs first kill a `cancel`, which may duplicate tasks."""
+
+    # The ledger has a line for each start, with the tasks of the batch.
+    RUN = """run() {
+        echo "$*" >>ledger
+        case $* in *slow*) pause=0.4 ;; *) pause=0.05 ;; esac
+        flock --shared ledger true; sleep $pause
+        case $#:$* in 1:*flaky*) [ -e "$1" ] || { : >"$1"; return 1; } ;; *flaky*) return 1 ;; esac
+    }
+    """
+
+    def hire(self, kind):
+        plain = ("--shell", self.RUN + "run $(cat)")
+        handler = ("--shell", self.RUN + 'while read -r ticket task; do run "$task"; echo "task-done $ticket $?"; done')
+        kinds = [("-j", "2", self.queue, *plain),
+                 ("--rate", "20/s", self.queue, *plain),
+                 ("-j", "2", "--queue", f"{self.queue},{self.other}", *plain),
+                 ("--batch", "3", "--batch-wait", "50ms", self.queue, *plain),
+                 ("--stay-open", "--prefetch", "4", self.queue, *handler)]
+        is_old = self.has_old_worker and not self.workers
+        self.workers.append(self.start("-v", "--retry", "1s", *kinds[kind], cwd=self.folder.name,
+                                       executable=OLD_WORKER if is_old else None))
+
+    def runs(self):
+        return [line.split() for line in self.ledger.read_text().splitlines()]
+
+    def start_cancel(self, selection):
+        process = subprocess.Popen(self.program("cancel", "-v", "-y", *WITHIN, self.queue, *selection),
+                                   stderr=subprocess.PIPE, text=True)
+        self.addCleanup(self.end, process)
+        return process
+
+    def feed(self):
+        endings = self.chance.choices(["good", "flaky", "slow"], [10, 2, 2], k=50)
+        tasks = [f"{self.chance.choice(['keep', 'keep', 'drop'])}-{each}-{at}" for at, each in enumerate(endings)]
+        lines = [{"id": each, "body": each} for each in tasks]
+        for each in self.chance.sample(lines, 12):
+            each["delay"] = f"{self.chance.randrange(500, 3000)}ms"
+        self.taskwire("producer", "--jsonl", "--create", self.queue, input="\n".join(map(json.dumps, lines)))
+        return tasks
+
+    def kill_a_cancel(self, selection):
+        """Its messages show how far it has come, whatever the speed of the machine."""
+        process = self.start_cancel(selection)
+        for _ in range(self.chance.randrange(12)):
+            process.stderr.readline()
+        time.sleep(self.chance.uniform(0, 0.02))
+        process.kill()
+        process.communicate()
+
+    def test_cancelled_tasks_stay_cancelled_and_the_others_run_once(self):
+        self.own_queue("")
+        self.other = self.own_queue("-other")
+        self.produce(*self.type)
+        self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
+        kinds = self.chance.sample(range(5), 3)
+        self.hire(kinds[0])
+        self.hire(kinds[1])
+        for each in self.workers:
+            self.hear(each, "working on")
+        tasks = self.feed()
+        selected = {each for each in tasks if "drop" in each}
+        selection = self.chance.choice([sorted(selected), ["--match", "^drop"]])
+        time.sleep(self.chance.uniform(0, 0.4))
+        lock = self.enterContext(self.ledger.open())
+        fcntl.flock(lock, fcntl.LOCK_EX)  # or the workers would empty the queue before the pass starts
+        if kills:
+            self.kill_a_cancel(selection)
+        command = self.start_cancel(selection)
+        self.hire(kinds[2])
+        err = ""
+        for line in command.stderr:
+            err += line
+            if f" in {self.queue}" in line:
+                lock.close()
+        command.communicate()
+        run_count = len(self.runs())
+        lock.close()
+        reported = re.findall(r"cancelled (\S+): ", err)
+        print(self.seed, err.splitlines()[-1], flush=True)
+        self.assertEqual(command.returncode, int("--match" not in selection and set(reported) != selected), err)
+        self.assertEqual("did not take part" in err, bool(self.has_old_worker), err)
+        self.operate("wait", *WITHIN, "--retry", "1s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
+        failed = [json.loads(each) for each in self.operate("failed", self.queue, "ls", "--json").splitlines()]
+        self.assertLessEqual({each["error"] for each in failed}, {"cancelled"})
+        cancelled = [each["id"] for each in failed]
+        self.assertTrue(set(reported) <= set(cancelled) <= selected, (err, cancelled))
+        if not kills:
+            self.assertCountEqual(reported, cancelled, err)
+        if not (kills and self.has_old_worker):  # which may hold a duplicate
+            self.assertEqual({each for run in self.runs()[run_count:] for each in run} & set(reported), set(), err)
+        for each in set(tasks) - set(cancelled):
+            self.check_runs(each, set(cancelled), kills)
+        self.hear(self.workers[2], "working on")
+        for each in self.workers:
+            each.terminate()
+            self.assertNotRegex(str(self.finish(each, 0)[1]), "not answering|cannot")
+
+    def check_runs(self, task, cancelled, may_be_duplicated):
+        """A batch does not count if it has failed, or was terminated."""
+        runs = [run for run in self.runs() if task in run]
+        count = sum(len(run) == 1 or not any("flaky" in each or each in cancelled for each in run) for run in runs)
+        if may_be_duplicated:
+            self.assertGreaterEqual(len(runs), 1 + ("flaky" in task), task)
+        else:
+            self.assertEqual(count, 1 + ("flaky" in task), (task, runs))
+
+
 class Pipeline(SeededCase):
     """With so few tasks, the queues look empty most of the time."""
 
@@ -161,7 +275,8 @@ class Pipeline(SeededCase):
 
 
 def load_tests(loader, _tests, _pattern):
-    return unittest.TestSuite(case(name, seed) for case in (Company, Pipeline) for name in loader.getTestCaseNames(case)
+    return unittest.TestSuite(case(name, seed) for case in (Company, Cancelling, Pipeline)
+                              for name in loader.getTestCaseNames(case)
                               for seed in range(FIRST_SEED, FIRST_SEED + RUN_COUNT))
 
 

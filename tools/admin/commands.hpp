@@ -22,6 +22,9 @@ command_table peek_table();
 int run_move(const invocation& call);
 command_table move_table();
 
+int run_cancel(const invocation& call);
+command_table cancel_table();
+
 int run_purge(const invocation& call);
 command_table purge_table();
 

@@ -10,6 +10,9 @@ message_copy copy_for_retry(const delivery& task, std::string_view id, std::stri
     message_copy copy(task.properties(), id, login);
     copy.expire_after(std::nullopt);
     forget_attempts(copy.headers());
+    const auto start = task.headers().find(not_before_header);
+    if (start && previous_error_of(task) == cancelled_error) // it may not be due yet
+        copy.headers().append(not_before_header, *start);
     return copy;
 }
 

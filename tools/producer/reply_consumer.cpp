@@ -54,6 +54,7 @@ asio::awaitable<std::optional<advice>> reply_consumer::open() {
 
 void reply_consumer::on_attempt(const reply_queues::address& queue, const failure& what) {
     if (!what) {
+        names_.insert(queue.name);
         if (unavailable_since_.erase(queue.name) > 0)
             log_.info(fmt::format("queue '{}' is back", queue.name));
         return log_.detail(fmt::format("replies go to '{}'", queue.name));

@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace taskwire::tools::producer {
@@ -44,6 +45,8 @@ class reply_consumer {
         return latest_queue_;
     }
     const std::string& latest_queue() const { return latest_queue_; }
+    /// All reply queues that this run has had.
+    const std::set<std::string>& names() const { return names_; }
     /// False also while the node of a reply queue is down.
     bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
 
@@ -78,6 +81,7 @@ class reply_consumer {
     client client_;
     std::shared_ptr<reply_queues> queues_;
     std::string latest_queue_;
+    std::set<std::string> names_;
     wake_up changed_;
     std::map<std::string, time_point> unavailable_since_; // by queue
     std::optional<advice> obstacle_;

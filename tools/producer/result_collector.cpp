@@ -1,5 +1,6 @@
 #include <producer/result_collector.hpp>
 
+#include <cli/shell_word.hpp>
 #include <console/progress.hpp>
 #include <io/escalate.hpp>
 #include <producer/results.hpp>
@@ -29,6 +30,21 @@ std::uint64_t number_of(const delivery& reply) {
     std::uint64_t number = 0;
     const auto [stop, fault] = std::from_chars(text.begin(), text.end(), number);
     return fault == std::errc{} && stop == text.end() ? number : 0;
+}
+
+/// The command comes last, so that it can be pasted. It has no URL, which may contain a password.
+std::string describe_cancel(const producer_options& options,
+                            const std::set<std::string>& reply_queues) {
+    const shared_options& shared = options.shared;
+    std::string text = shared.urls.empty() ? "" : " (add your --url)";
+    text += ": taskwire cancel";
+    if (!shared.config.empty())
+        text += " --config " + shell_word(shared.config);
+    if (!shared.url_file.empty())
+        text += " --url-file " + shell_word(shared.url_file);
+    for (const std::string& each : reply_queues)
+        text += " --reply-to=" + shell_word(each);
+    return text + " " + (options.exchange ? "QUEUE" : shell_operands({options.queue}));
 }
 
 } // namespace
@@ -182,7 +198,9 @@ result_counts result_collector::finish() {
         if (!options_.rejects.empty())
             notes.push_back(options_.rejects + " has these tasks");
         if (printed_.missing > lost_count_)
-            notes.emplace_back("tasks that are still in the queue will run anyway");
+            notes.emplace_back(
+                "tasks that are still in the queue will run anyway, unless you cancel them" +
+                describe_cancel(options_, replies_.names()));
         log_.error(printed_.missing == 1 ? fmt::format("the result of {} is missing", label)
                                          : fmt::format("{} results are missing, starting with {}",
                                                        printed_.missing, label),

@@ -30,6 +30,7 @@ std::span<const subcommand> subcommands() {
         subcommand{"wait", admin::run_wait, admin::wait_table},
         subcommand{"peek", admin::run_peek, admin::peek_table},
         subcommand{"move", admin::run_move, admin::move_table},
+        subcommand{"cancel", admin::run_cancel, admin::cancel_table},
         subcommand{"purge", admin::run_purge, admin::purge_table},
         subcommand{"delete", admin::run_delete, admin::delete_table},
         subcommand{"pause", admin::run_pause, admin::pause_table},

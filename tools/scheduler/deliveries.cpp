@@ -28,7 +28,7 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
         added.claim.reset();
         settle(by, true);
         remove(added);
-    } else if (left.time.count() > 0) {
+    } else if (left.time.count() > 0 && !added.facts.is_cancelled) {
         ++delayed_count_;
         if (drain_.is_on) // it goes back to the same queue
             queues_[from.queue].search.on_miss(now);
@@ -69,6 +69,8 @@ void scheduler::admit(task& which) {
         leases_.remove(facts.lease, now_);
     if (settle_if_known(which))
         return;
+    if (facts.is_cancelled)
+        return end_cancelled(which, {});
     which.crashes = history_.count_crashes(facts);
     if (which.may_have_crashed())
         last_redelivery_ = last_number_;

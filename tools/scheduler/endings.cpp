@@ -130,7 +130,7 @@ void scheduler::on_completed(task& which, const outbox::result& result) {
             attempt.end = {task_outcome::failed, attempt.end.wall_time};
         if (attempt.has_copy)
             on_copied(which, attempt);
-        if (which.started_at)
+        if (which.started_at && !which.facts.is_cancelled)
             count_for_breaker(which.queue(), attempt.end);
     }
     publish_results(which, attempt, result.until);

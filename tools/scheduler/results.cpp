@@ -36,6 +36,8 @@ void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
     task& which = tasks_.at(slots_[slot].run.front());
     if (which.abandoned_as)
         return finish(which, {*which.abandoned_as}, result.exit_status);
+    if (which.facts.is_cancelled)
+        return end_cancelled(which, result);
     switch (result.status) {
     case run_status::done_then_drain:
         ask_for_drain(which, "requested this with " + result.error, result.exit_status);
@@ -83,6 +85,8 @@ void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
         each.facts.is_again = true;
         if (each.abandoned_as) {
             finish(each, {*each.abandoned_as, own_time});
+        } else if (each.facts.is_cancelled) {
+            end_cancelled(each, {.wall_time = own_time});
         } else if (is_done) {
             complete(each, {task_outcome::done, own_time}, {.exit_status = result.exit_status}, {});
         } else if (asks_for_drain && each.is_held_by_broker()) {

@@ -76,6 +76,9 @@ class scheduler {
     void stop(time_point now);
     /// Terminates all runs, and hands their tasks back.
     void abort(time_point now);
+    /// Moves these tasks to the failed queue, where that is possible; see cancel_stage. A run is
+    /// terminated first, and the other tasks of its batch run again.
+    void cancel_tasks(std::span<const delivery_number> numbers, time_point now);
 
     // --- results of actions
     /// Returns the number by which actions refer to the delivery.
@@ -252,6 +255,9 @@ class scheduler {
     void leave_slot(const task& which);
     void settle(const claim& by, bool requeues, std::optional<awaited_ack> awaited = {});
     bool remember_finished(const task_name& which, bool may_be_settled = true);
+
+    // cancellation.cpp
+    void end_cancelled(task& cancelled, const run_result& run);
 
     // long_tasks.cpp: runs that outlast the broker's consumer timeout
     void on_ack_deadline(task& which, claim& by);

@@ -153,6 +153,16 @@ struct task {
     }
 };
 
+/// Whether an operator can cancel a task in this worker.
+enum class cancel_stage {
+    possible,
+    ending,   // it has been cancelled
+    leaving,  // it is on its way to a retry queue or the work queue, and can be cancelled there
+    too_late, // it has its final result
+};
+
+cancel_stage cancel_stage_of(const task& held);
+
 enum class timer_name {
     delay,        // a delayed task is due, or its copy is tried again
     restart,      // see state::restarting

@@ -24,6 +24,7 @@ struct task_facts {
     std::size_t reply_address = 0; // a hash of reply_to
     /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
     bool extends_timeout = true;
+    bool is_cancelled = false; // by an operator
 };
 
 /// Names a task that the scheduler no longer holds.

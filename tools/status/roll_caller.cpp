@@ -75,11 +75,10 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
         if (report && std::ranges::count(call.answers, report->id, &worker_report::id) == 0)
             call.answers.push_back(*std::move(report));
     };
-    const std::string question = make_question(call.is_paused);
     for (std::size_t each = 0; rpc_ && each < call.listener_count; ++each) {
         ++open_count_;
-        rpc_.call_within(time_max, {.routing_key = call.address}, {}, std::string_view(question),
-                         on_answer);
+        rpc_.call_within(time_max, {.routing_key = call.address}, {},
+                         std::string_view(call.question), on_answer);
     }
 }
 

@@ -19,7 +19,7 @@ namespace taskwire::tools::status {
 struct roll_call {
     std::string address;            // the queue from which its workers take questions
     std::size_t listener_count = 0; // its consumers
-    std::optional<bool> is_paused = {};
+    std::string question = make_question(std::nullopt);
 
     std::vector<worker_report> answers = {};
     std::optional<error> refusal = {}; // why the questions could not be sent

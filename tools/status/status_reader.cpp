@@ -235,7 +235,8 @@ status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
 }
 
 asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of) {
-    roll_call call{.address = roll_call_queue_of(of.queue), .is_paused = of.is_paused};
+    roll_call call{.address = roll_call_queue_of(of.queue),
+                   .question = make_question(of.is_paused)};
     if (clock::time_point& due = histories_[of.queue].roll_call_due; clock::now() >= due) {
         due = clock::now() + first_worker_interval;
         if (is_known_as_missing(call.address))

@@ -5,6 +5,7 @@
 #include <taskwire/printable.hpp>
 
 #include <algorithm>
+#include <array>
 
 namespace taskwire::tools {
 
@@ -16,6 +17,8 @@ constexpr std::size_t reported_delay_count_max = 32;
 constexpr std::uint64_t reported_number_max = std::uint64_t{1} << 40U; // sums cannot overflow
 /// Auto-delete does not act on a queue whose consumers were lost in a broker crash.
 constexpr std::int64_t unused_roll_call_ms = 60'000;
+constexpr std::array<std::string_view, 3> cancel_mode_names{"find", "cancel", "end"};
+constexpr std::uint64_t selection_lifetime_ms_max = 600'000;
 
 nlohmann::json parse_object(std::string_view text) {
     constexpr int depth_max = 4;
@@ -52,6 +55,28 @@ std::string without_control_sequences(std::string_view text) {
             at = std::min(text.find_first_not_of("0123456789:;?", at + 2), text.size());
         else
             result += text[at] == '\t' ? ' ' : text[at];
+    return result;
+}
+
+nlohmann::ordered_json progress_to_json(const cancel_progress& progress) {
+    nlohmann::ordered_json found = nlohmann::ordered_json::array();
+    for (const found_task& each : progress.found)
+        found.push_back({{"id", each.id}, {"running", each.is_running}});
+    return {{"refusal", progress.refusal},
+            {"parts", progress.part_count},
+            {"leaving", progress.leaving},
+            {"ending", progress.ending},
+            {"found", std::move(found)}};
+}
+
+cancel_progress parse_cancel_progress(const nlohmann::json& object) {
+    cancel_progress result{.refusal = bounded_text(member_of(object, "refusal")),
+                           .part_count = bounded_number(member_of(object, "parts")),
+                           .leaving = bounded_number(member_of(object, "leaving")),
+                           .ending = bounded_number(member_of(object, "ending"))};
+    for (const nlohmann::json& each : member_of(object, "found"))
+        result.found.push_back(
+            {bounded_text(member_of(each, "id")), member_of(each, "running") == true});
     return result;
 }
 
@@ -95,6 +120,47 @@ std::string progress_line_of(std::string_view output) {
         shortened(trimmed(lines.substr(lines.find_last_of("\r\n") + 1)), line_size_max));
 }
 
+std::string make_cancel_question(const cancel_request& request) {
+    nlohmann::ordered_json fields{
+        {"id", request.id},
+        {"mode", cancel_mode_names.at(static_cast<std::size_t>(request.mode))},
+        {"lifetime_ms", request.lifetime.count()},
+        {"parts", request.part_count},
+        {"received", request.received}};
+    if (request.part) {
+        fields["part"] = request.part_number;
+        fields["selection"] = to_json(*request.part);
+    }
+    return nlohmann::ordered_json{{"cancel", std::move(fields)}}.dump();
+}
+
+std::optional<cancel_request> cancel_in_question(std::string_view question) {
+    const nlohmann::json parsed = parse_object(question);
+    const nlohmann::json& fields = member_of(parsed, "cancel");
+    const auto number = [&fields](const char* name) {
+        return bounded_number(member_of(fields, name));
+    };
+    const std::string mode_name = bounded_text(member_of(fields, "mode"));
+    const auto* const mode = std::ranges::find(cancel_mode_names, mode_name);
+    if (mode == cancel_mode_names.end())
+        return std::nullopt;
+    cancel_request result{.id = bounded_text(member_of(fields, "id")),
+                          .mode = static_cast<cancel_mode>(mode - cancel_mode_names.begin()),
+                          .lifetime = std::chrono::milliseconds(
+                              std::min(number("lifetime_ms"), selection_lifetime_ms_max)),
+                          .part_count = number("parts"),
+                          .part_number = number("part")};
+    if (fields.contains("selection")) {
+        result.part = parse_selection(nlohmann::ordered_json(fields["selection"]));
+        if (!result.part || result.part->is_everything())
+            return std::nullopt;
+    }
+    const nlohmann::json& received = member_of(fields, "received");
+    for (const auto& [worker, count] : received.items())
+        result.received[worker] = bounded_number(count);
+    return result;
+}
+
 nlohmann::ordered_json to_json(const worker_report& report) {
     using object = nlohmann::ordered_json;
     object tasks = object::array();
@@ -106,28 +172,32 @@ nlohmann::ordered_json to_json(const worker_report& report) {
     object delays = object::array();
     for (const std::chrono::milliseconds each : report.retry_delays)
         delays.push_back(each.count());
-    return {{"id", report.id},
-            {"host", report.host},
-            {"pid", report.pid},
-            {"version", report.version},
-            {"slots", report.slots},
-            {"busy", report.busy},
-            {"not_ready", report.not_ready.empty() ? object() : object(report.not_ready)},
-            {"waiting_for", report.waiting_for.empty() ? object() : object(report.waiting_for)},
-            {"consumers", report.consumers},
-            {"running", report.running},
-            {"prefetched", report.prefetched},
-            {"done", report.done},
-            {"retried", report.retried},
-            {"failed", report.failed},
-            {"paused", report.is_paused},
-            {"queue_unavailable", report.is_queue_unavailable},
-            {"oldest_tasks", std::move(tasks)},
-            {"retry_delays_ms", std::move(delays)},
-            {"replies", report.replies ? object(*report.replies) : object()},
-            {"unanswered", report.unanswered},
-            {"failed_queue", report.failed_queue},
-            {"lease_queues", report.lease_queues}};
+    object result{
+        {"id", report.id},
+        {"host", report.host},
+        {"pid", report.pid},
+        {"version", report.version},
+        {"slots", report.slots},
+        {"busy", report.busy},
+        {"not_ready", report.not_ready.empty() ? object() : object(report.not_ready)},
+        {"waiting_for", report.waiting_for.empty() ? object() : object(report.waiting_for)},
+        {"consumers", report.consumers},
+        {"running", report.running},
+        {"prefetched", report.prefetched},
+        {"done", report.done},
+        {"retried", report.retried},
+        {"failed", report.failed},
+        {"paused", report.is_paused},
+        {"queue_unavailable", report.is_queue_unavailable},
+        {"oldest_tasks", std::move(tasks)},
+        {"retry_delays_ms", std::move(delays)},
+        {"replies", report.replies ? object(*report.replies) : object()},
+        {"unanswered", report.unanswered},
+        {"failed_queue", report.failed_queue},
+        {"lease_queues", report.lease_queues}};
+    if (report.cancel)
+        result["cancel"] = progress_to_json(*report.cancel);
+    return result;
 }
 
 std::optional<worker_report> parse_report(std::string_view answer) {
@@ -167,6 +237,8 @@ std::optional<worker_report> parse_report(std::string_view answer) {
     for (const nlohmann::json& each : member_of(all, "retry_delays_ms"))
         if (result.retry_delays.size() < reported_delay_count_max && bounded_number(each) > 0)
             result.retry_delays.emplace_back(bounded_number(each));
+    if (all.contains("cancel"))
+        result.cancel = parse_cancel_progress(all["cancel"]);
     for (const nlohmann::json& each : member_of(all, "lease_queues"))
         result.lease_queues.push_back(bounded_text(each));
     return result;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <task_format/format.hpp>
+#include <task_format/task_selection.hpp>
 
 #include <nlohmann/json.hpp>
 
@@ -32,6 +33,43 @@ std::optional<bool> pause_in_question(std::string_view question);
 
 /// The start of a reply queue's UUID, which sorts by age. The whole name would let others read it.
 std::string reply_queue_key(std::string_view reply_queue);
+
+enum class cancel_mode {
+    find,   // only report the selected tasks
+    cancel, // those that the worker holds, and those that it receives
+    end,    // cancel no further tasks
+};
+
+/// A question of `taskwire cancel`. It is safe to repeat. A long selection takes several.
+struct cancel_request {
+    std::string id = {}; // of the command's run
+    cancel_mode mode = cancel_mode::find;
+    std::chrono::milliseconds lifetime{0}; // of the selection, unless another request follows
+    std::uint64_t part_count = 1;
+    std::uint64_t part_number = 0;
+    std::optional<task_selection> part = {};
+    std::map<std::string, std::uint64_t> received = {}; // how many found tasks, by worker id
+};
+
+std::string make_cancel_question(const cancel_request& request);
+/// Returns nothing if there is no request, or one that this release does not fully understand.
+std::optional<cancel_request> cancel_in_question(std::string_view question);
+
+struct found_task {
+    std::string id;
+    bool is_running = false;
+};
+
+/// A worker's answer to a cancel_request.
+struct cancel_progress {
+    static constexpr std::size_t found_count_max = 200;
+
+    std::string refusal = {};           // why it does not take part; "" if it does
+    std::uint64_t part_count = 0;       // that it has
+    std::uint64_t leaving = 0;          // selected tasks that are on their way back to a queue
+    std::uint64_t ending = 0;           // cancelled tasks that are not in the failed queue yet
+    std::vector<found_task> found = {}; // the next ones after those that were received
+};
 
 /// One worker, with its counts for one queue. It has no bodies, commands or URLs.
 struct worker_report {
@@ -66,6 +104,7 @@ struct worker_report {
     std::optional<bool> replies = {}; // it has --reply; older workers do not say
     /// Without --reply: how many tasks it has received for each recent reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};
+    std::optional<cancel_progress> cancel = {};
 };
 
 /// The last line of `output` that is not blank, short and printable. A carriage return also ends a

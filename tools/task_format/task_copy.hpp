@@ -17,6 +17,9 @@ struct task_origin {
     std::string routing_key = {};
 };
 
+/// The error of a task that `taskwire cancel` has moved to the failed queue.
+inline constexpr std::string_view cancelled_error = "cancelled";
+
 /// Why and where an attempt failed, for the headers of the task's copy.
 struct failure_note {
     std::uint64_t attempt = 1;

@@ -291,11 +291,26 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
     }
     facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
                             !message->consumer_tag().empty();
+    if (cancellations& selections = cancellations_[from.queue]; !selections.is_empty())
+        facts.is_cancelled = selections.on_delivery(*message, facts.id, clock::now());
     report_.on_delivery(from.queue, facts);
     std::string id = facts.id;
     const auto number = scheduler_.on_delivery(from, std::move(facts), clock::now());
     held_.add({number, from, std::move(source), std::move(message), std::move(id)});
     execute_actions();
+}
+
+cancel_progress driver::on_cancel_request(std::size_t queue, cancel_request request,
+                                          const std::string& worker_id) {
+    if (options_.refuses_cancel)
+        return {.refusal = "it has --no-cancel"};
+    if (!options_.runs_commands()) // it cannot take back what it has written
+        return {.refusal = "it prints its tasks"};
+    const cancellations::response response = cancellations_[queue].on_request(
+        std::move(request), worker_id, scheduler_, queue, held_, clock::now());
+    if (!response.tasks.empty())
+        call(&scheduler::cancel_tasks, response.tasks);
+    return response.progress;
 }
 
 void driver::on_taken_back(const scheduling::origin& from, const error& reason) {

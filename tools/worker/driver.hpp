@@ -6,6 +6,7 @@
 #include <scheduler/scheduler.hpp>
 #include <task_format/format.hpp>
 #include <worker/intake/ack_sender.hpp>
+#include <worker/intake/cancellations.hpp>
 #include <worker/intake/fetcher.hpp>
 #include <worker/intake/queue_consumer.hpp>
 #include <worker/runners/runners.hpp>
@@ -68,6 +69,8 @@ class driver {
         execute_actions();
     }
     void on_reconnected();
+    cancel_progress on_cancel_request(std::size_t queue, cancel_request request,
+                                      const std::string& worker_id);
     /// Kills the running commands at once, and reports nothing.
     void kill();
     bool is_lending() const { return is_lending_; }
@@ -148,9 +151,10 @@ class driver {
     ack_receipts receipts_{over_, queues_, scheduler_};
     ack_sender acks_;
     delivery_sink sink_;
-    std::map<std::size_t, queue_consumer> consumers_; // by the scheduler's numbers
-    std::deque<fetcher> fetchers_;                    // by queue
-    std::vector<const held_delivery*> run_tasks_;     // kept for its capacity
+    std::map<std::size_t, queue_consumer> consumers_;          // by the scheduler's numbers
+    std::deque<fetcher> fetchers_;                             // by queue
+    std::vector<cancellations> cancellations_{queues_.size()}; // by queue
+    std::vector<const held_delivery*> run_tasks_;              // kept for its capacity
     alarm_clock alarm_;
     std::vector<std::shared_ptr<wake_up>> waiters_; // for the next actions
     bool is_lending_ = false;

@@ -197,6 +197,9 @@ option_group operation_options(worker_options& out) {
          {"--share-stderr", takes::nothing(out.shares_stderr),
           "Show each running task's last line of stderr in taskwire top",
           "Anyone who may publish to the broker's vhost can then read that line."},
+         {"--no-cancel", takes::nothing(out.refuses_cancel),
+          "Do not let taskwire cancel end this worker's tasks",
+          "By default, anyone who may publish to the broker's vhost can end a running command."},
          {"--no-roll-call", takes::nothing(out.skips_roll_call), "Do not answer taskwire status",
           "This saves a queue, a channel and an idle connection. A pause then takes up to 5s to "
           "reach this worker."},

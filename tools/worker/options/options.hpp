@@ -98,6 +98,7 @@ struct worker_options {
     bool writes_json = false; // --jsonl
     bool shares_stderr = false;
     bool skips_roll_call = false;
+    bool refuses_cancel = false;
     bool assumes_ordinary_queues = false;
     std::chrono::milliseconds pause_check_interval = pause_check_default;
     std::optional<health::address> health_address;

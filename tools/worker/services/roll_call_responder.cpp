@@ -136,7 +136,10 @@ asio::awaitable<void> roll_call_responder::answer(delivery question) {
     }
     if (unanswered_.size() == question_count_max)
         co_return;
-    unanswered_.push_back(std::move(question));
+    std::optional<cancel_progress> progress;
+    if (auto request = cancel_in_question(question.body()))
+        progress = context_.intake.on_cancel_request(queue_.number, *std::move(request), id_);
+    unanswered_.push_back({std::move(question), std::move(progress)});
     if (unanswered_.size() == 1)
         asio::co_spawn(context_.executor, send_answers(), escalate);
 }
@@ -151,9 +154,10 @@ asio::awaitable<void> roll_call_responder::send_answers() {
         for (; !unanswered_.empty(); unanswered_.pop_front()) {
             worker_report report = reports_.report_on(queue_.number);
             report.id = id_;
+            report.cancel = unanswered_.front().cancel;
             std::string body;
             append_json(body, to_json(report));
-            const spec::basic::properties asked = unanswered_.front().properties();
+            const spec::basic::properties asked = unanswered_.front().message.properties();
             const spec::basic::properties properties{.content_type = "application/json",
                                                      .headers = headers.view(),
                                                      .correlation_id = asked.correlation_id};

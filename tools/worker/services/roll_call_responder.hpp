@@ -33,6 +33,11 @@ class roll_call_responder : public service {
     asio::awaitable<bool> give_up_queue();
 
   private:
+    struct open_question {
+        delivery message;
+        std::optional<cancel_progress> cancel;
+    };
+
     asio::awaitable<void> listen();
     asio::awaitable<void> answer(delivery question);
     asio::awaitable<void> send_answers();
@@ -46,7 +51,7 @@ class roll_call_responder : public service {
     const work_queue& queue_;
     std::string id_;
     consumer questions_;
-    std::deque<delivery> unanswered_; // send_answers() runs while there are any
+    std::deque<open_question> unanswered_; // send_answers() runs while there are any
     wake_up tried_;
     bool has_tried_ = false;
     bool has_unused_queue_ = false; // it has declared the queue, but not consumed from it
