@@ -5,6 +5,7 @@
 #include <asio/co_spawn.hpp>
 
 #include <algorithm>
+#include <chrono>
 
 namespace taskwire::tools {
 
@@ -57,11 +58,12 @@ asio::awaitable<queue_answers>
 survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
     queue_answers answers;
     const queue_request ask = [&](side_channel on, std::string name) -> asio::awaitable<bool> {
+        const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
         const queue_answer answer = co_await survey(on, name, needs_proof);
-        if (std::holds_alternative<no_count>(answer))
-            co_return false;
-        answers.emplace(name, answer);
-        co_return true;
+        const bool is_known = !std::holds_alternative<no_count>(answer);
+        if (is_known || std::chrono::steady_clock::now() >= timeout_at) // one timeout is enough
+            answers.emplace(name, answer);
+        co_return is_known;
     };
     co_await request_side_by_side(control, std::move(queues), ask);
     co_return answers;

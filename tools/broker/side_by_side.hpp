@@ -25,7 +25,7 @@ inline bool is_missing_in(const queue_answers& answers, const std::string& queue
     return answers.contains(queue) && std::holds_alternative<no_such_queue>(answers.at(queue));
 }
 
-/// See survey(). The result has only queues that were counted or are missing.
+/// See survey(). The result has only queues that were counted, are missing, or have timed out.
 asio::awaitable<queue_answers>
 survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof);
 
