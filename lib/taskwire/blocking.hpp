@@ -229,7 +229,7 @@ class client {
 
     /// Closes in good order and for good; calls that wait in other threads end. It first submits
     /// the tasks that its work queues have in flight, and throws if one fails. Only `pending::get`
-    /// and `work_queue::flush` report an earlier failure.
+    /// reports an earlier failure.
     void close(timeout within = {}) const;
 
   private:
@@ -287,9 +287,6 @@ class work_queue {
     pending<std::string> start_submit(std::string_view body,
                                       const task_options& options = {}) const;
     pending<task_result> start_call(std::string_view body, const task_options& options = {}) const;
-    /// Waits until every `start_submit` has ended. If any have failed since the last flush, it
-    /// throws the first error, with their number. So a program need not keep each `pending`.
-    void flush(timeout within = {}) const;
 
     /// Fails the calls in flight, waits for the submits, and deletes the reply queue.
     void close(timeout within = {}) const;
@@ -297,7 +294,7 @@ class work_queue {
   private:
     struct state;
     template <class Result>
-    pending<Result> start(detail::task_request request, bool is_flushed = false) const;
+    pending<Result> start(detail::task_request request) const;
 
     std::shared_ptr<state> state_;
 };

@@ -16,21 +16,6 @@ struct blocking_task {
     waiters<> waiting;
 };
 
-/// The outcomes of `start_submit`, for `flush`. Needs the loop's lock.
-struct submit_tally {
-    void on_ended(const failure& what) {
-        if (what && failed_count++ == 0)
-            first_failure = what;
-        if (--running_count == 0)
-            waiting.complete_all({});
-    }
-
-    std::size_t running_count = 0;
-    std::size_t failed_count = 0;
-    failure first_failure;
-    waiters<> waiting;
-};
-
 } // namespace taskwire::detail
 
 namespace taskwire::blocking {
@@ -95,8 +80,6 @@ struct work_queue::state : detail::blocking_member<detail::work_queue_core> {
         const detail::shared_loop::visit locked{context->loop};
         core().detach_calls();
     }
-
-    std::shared_ptr<detail::submit_tally> submits = std::make_shared<detail::submit_tally>();
 };
 
 work_queue work_queue::open(const client& on, std::string_view name,
@@ -113,7 +96,7 @@ work_queue work_queue::open(const client& on, std::string_view name,
 }
 
 template <class Result>
-pending<Result> work_queue::start(detail::task_request request, bool is_flushed) const {
+pending<Result> work_queue::start(detail::task_request request) const {
     pending<Result> started;
     started.queue_ = state_;
     started.task_ = std::make_shared<detail::blocking_task>();
@@ -121,18 +104,13 @@ pending<Result> work_queue::start(detail::task_request request, bool is_flushed)
     locked.linger();
     auto& core = state_->core();
     started.task_->core = &core;
-    const auto tally = is_flushed ? state_->submits : nullptr;
-    if (tally)
-        ++tally->running_count;
     core.start(
         std::move(request), started.task_->operation,
-        [task = started.task_, tally](const failure& what, task_result&& result) {
+        [task = started.task_](const failure& what, task_result&& result) {
             task->has_ended = true;
             task->fault = what;
             task->result = std::move(result);
             task->waiting.complete_all({});
-            if (tally)
-                tally->on_ended(what);
         },
         /*waits_for_room=*/true);
     while (!started.task_->has_ended && core.is_overfull())
@@ -143,8 +121,7 @@ pending<Result> work_queue::start(detail::task_request request, bool is_flushed)
 
 pending<std::string> work_queue::start_submit(std::string_view body,
                                               const task_options& options) const {
-    return start<std::string>({detail::task_request::kind::submit, body, options},
-                              /*is_flushed=*/true);
+    return start<std::string>({detail::task_request::kind::submit, body, options});
 }
 
 pending<task_result> work_queue::start_call(std::string_view body,
@@ -153,25 +130,11 @@ pending<task_result> work_queue::start_call(std::string_view body,
 }
 
 std::string work_queue::submit(std::string_view body, const task_options& options) const {
-    return start<std::string>({detail::task_request::kind::submit, body, options}).get();
+    return start_submit(body, options).get();
 }
 
 task_result work_queue::call(std::string_view body, const task_options& options) const {
     return start_call(body, options).get();
-}
-
-void work_queue::flush(timeout within) const {
-    detail::blocking_call locked{state_, within};
-    const auto tally = state_->submits; // like the call, it outlives a global handle
-    if (tally->running_count != 0)
-        locked.demand("the confirms of the started tasks", tally->waiting,
-                      std::bind_front(&detail::waiters<>::add, &tally->waiting));
-    if (const auto count = std::exchange(tally->failed_count, 0); count != 0) {
-        close_reason reason = reason_of(tally->first_failure);
-        reason.text += "; failed submits since the last flush: " + std::to_string(count);
-        throw error{failure{tally->first_failure.code,
-                            std::make_shared<const close_reason>(std::move(reason))}};
-    }
 }
 
 void work_queue::close(timeout within) const {

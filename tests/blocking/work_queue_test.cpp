@@ -213,21 +213,6 @@ TEST_CASE_FIXTURE(with_work_queue, "a full work queue is an error") {
     CHECK(says(why, "queue '" + name + "' may be full"));
 }
 
-TEST_CASE_FIXTURE(with_work_queue,
-                  "flush waits for the started submits, and reports failures once") {
-    const auto tasks = open({}, table{{"x-max-length", 1}, {"x-overflow", "reject-publish"}});
-    const auto fitting = tasks.start_submit("");
-    tasks.flush();
-    CHECK(fitting.is_ready());
-    CHECK(tasks.start_submit("", {.id = "early"}).wait_for(60s));
-    CHECK_THROWS(tasks.submit("not counted"));
-    static_cast<void>(tasks.start_submit("in flight"));
-    const auto why = thrown_by([&] { tasks.flush(); });
-    CHECK(why.code() == errc::nacked);
-    CHECK(says(why, "'early' was not submitted; failed submits since the last flush: 2"));
-    CHECK_NOTHROW(tasks.flush());
-}
-
 TEST_CASE_FIXTURE(with_work_queue, "a delay queue with other arguments is not used") {
     const auto tasks = open();
     peer.request(spec::queue::declare{.queue = name + ".retry.1000", .durable = true});
