@@ -130,11 +130,15 @@ pending<task_result> work_queue::start_call(std::string_view body,
 }
 
 std::string work_queue::submit(std::string_view body, const task_options& options) const {
-    return start_submit(body, options).get();
+    detail::task_request request{detail::task_request::kind::submit, body, options};
+    request.blocks_thread = true;
+    return start<std::string>(std::move(request)).get();
 }
 
 task_result work_queue::call(std::string_view body, const task_options& options) const {
-    return start_call(body, options).get();
+    detail::task_request request{detail::task_request::kind::call, body, options};
+    request.blocks_thread = true;
+    return start<task_result>(std::move(request)).get();
 }
 
 void work_queue::close(timeout within) const {

@@ -489,6 +489,14 @@ TEST_CASE_FIXTURE(played_work_queue, "closing the client reports a task that is 
     CHECK(says(thrown_by([&] { with.near->close(); }), "task 'm-1' is not confirmed"));
 }
 
+TEST_CASE_FIXTURE(played_work_queue,
+                  "closing the client interrupts a thread whose task is unsent") {
+    auto calling = aside([&] { return tasks.call("", {.id = "m-1", .timeout = 10s}); });
+    with.far.open_channel(); // for the reply queue, which it never gets
+    const auto closing = aside([&] { with.near->close(1s); });
+    CHECK(says(thrown_by([&] { return calling.get(); }), "task 'm-1' was not submitted"));
+}
+
 TEST_CASE("an empty handle throws, also on Asio") {
     CHECK(says(thrown_by([] { return work_queue{}.close(asio::use_future); }), "is empty"));
     CHECK(says(thrown_by([] { return client{}.open_publisher(); }), "is empty"));

@@ -35,6 +35,7 @@ struct task_request {
     std::optional<std::chrono::milliseconds> ttl;
     std::optional<std::chrono::milliseconds> timeout;
     std::optional<std::uint8_t> priority;
+    bool blocks_thread = false; ///< so its failure cannot go unnoticed
 };
 
 } // namespace taskwire::detail

@@ -133,6 +133,9 @@ void work_queue_core::detach_calls() {
 
 void work_queue_core::on_client_closing(const failure& /*cancelled*/) {
     refusal_ = {errc::connection_closed};
+    fail_if(refusal_, [](const pending_task& task) {
+        return task.request.blocks_thread && task.publishing == 0;
+    });
     detach_calls();
     close_when_idle(0, [](const failure&) {});
 }
