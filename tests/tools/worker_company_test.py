@@ -201,6 +201,8 @@ class Cancelling(SeededCase):
         self.own_queue("")
         self.other = self.own_queue("-other")
         self.produce(*self.type)
+        # A queue that the producer is just creating can nack a worker's copy.
+        self.channel.queue_declare(self.rung(1000), durable=True, arguments=self.rung_arguments(1000))
         self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
         kinds = self.chance.sample(range(5), 3)
         self.hire(kinds[0])
