@@ -160,7 +160,7 @@ taskwire_add_room(failed
     USES taskwire_tools_browse)
 taskwire_add_room(admin
     SOURCES delete.cpp move.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp
-        cancel.cpp cancel_call.cpp top.cpp wait.cpp work_queue_pass.cpp
+        cancel.cpp cancel_call.cpp cancel_options.cpp top.cpp wait.cpp work_queue_pass.cpp
         idle_check.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology

@@ -90,7 +90,9 @@ class InQueues(CancelCase):
         self.put("a", options=("--delay", "90m"))
         self.cancel("a")
         self.taskwire("failed", self.queue, "retry", "a")
-        self.assertAlmostEqual(self.take()[1].headers["task-not-before"] / 1000, time.time() + 5400, delta=60)
+        headers = self.take()[1].headers
+        self.assertEqual(headers["task-routing-key"], self.queue)
+        self.assertAlmostEqual(headers["task-not-before"] / 1000, time.time() + 5400, delta=60)
 
     def test_a_full_failed_queue_loses_nothing(self):
         self.put("a", "b", "c")
@@ -103,6 +105,8 @@ class InQueues(CancelCase):
     def test_a_filter_needs_a_confirmation(self):
         self.put("a")
         self.assertIn("give the ids", self.cancel("-y", expect=64))
+        self.assertIn("--match '*'", self.cancel("all", expect=64))
+        self.assertIn("is a failed queue", self.taskwire("cancel", self.queue + ".failed", "a", expect=64)[1])
         self.assertIn("needs --yes", self.cancel("--match", "a", expect=64))
         for answer, status in ((b"n\n", 1), (b"y\n", 0)):
             self.assertEqual(self.count(), 1)
@@ -137,6 +141,7 @@ class InWorkers(CancelCase):
         self.taskwire("failed", self.queue, "retry", "a")
         gate.let_go(4)
         self.until_outcomes(done=4)
+        self.assertEqual([self.take(self.queue + ".failed")[1].headers["task-attempt"] for _ in "bf"], [0, 0])
 
     def test_a_waiting_producer_gets_the_error(self):
         producer = self.start_producer("bad-1", "good", "bad-2")
@@ -166,6 +171,7 @@ class InWorkers(CancelCase):
         self.put("a", "b")
         gate = self.start_blocked("--no-cancel", "--once")
         self.assertIn(f":{self.worker.pid} did not take part (it has --no-cancel)", self.cancel("a", "b", expect=1))
+        self.assertIn("no reachable task", self.cancel("--match", "a", "-y", expect=75))
         gate.let_go()
         self.finish(self.worker, 0)
         self.assert_cancelled("b")

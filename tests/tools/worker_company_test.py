@@ -229,7 +229,10 @@ class Cancelling(SeededCase):
         lock.close()
         reported = re.findall(r"cancelled (\S+): ", err)
         print(self.seed, err.splitlines()[-1], flush=True)
-        self.assertEqual(command.returncode, int("--match" not in selection and set(reported) != selected), err)
+        if "--match" in selection:
+            self.assertEqual(command.returncode, 75 if self.has_old_worker else 0, err)
+        else:
+            self.assertEqual(command.returncode, int(set(reported) != selected), err)
         self.assertEqual("did not take part" in err, bool(self.has_old_worker), err)
         self.operate("wait", *WITHIN, "--retry", "1s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
         failed = [json.loads(each) for each in self.operate("failed", self.queue, "ls", "--json").splitlines()]

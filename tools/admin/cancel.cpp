@@ -1,9 +1,8 @@
 #include <admin/commands.hpp>
 
 #include <admin/cancel_call.hpp>
+#include <admin/cancel_options.hpp>
 #include <admin/work_queue_pass.hpp>
-#include <cli/selection_options.hpp>
-#include <cli/takes.hpp>
 #include <io/confirmation.hpp>
 #include <io/escalate.hpp>
 #include <io/host_name.hpp>
@@ -17,8 +16,6 @@
 #include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
-#include <unistd.h>
-
 #include <csignal>
 #include <ctime>
 #include <memory>
@@ -27,79 +24,31 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-struct cancel_options {
-    shared_options shared;
-    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
-    selection_options selected;
-    bool is_dry_run = false;
-    bool is_confirmed = false;
-    bool copies = false;
-};
-
-command_table table_of(cancel_options& out) {
-    command_help help{
-        .summary = "stop single tasks, whether they are waiting or running",
-        .usage = {"[OPTIONS] QUEUE ID...", "[OPTIONS] SELECTION QUEUE"},
-        .examples = {{"taskwire cancel mails invoice-17", "one task"},
-                     {"taskwire cancel --id-file ids mails", "from producer --print id"},
-                     {"taskwire cancel -H customer=7 mails", "by header; asks first"},
-                     {"taskwire cancel --dry-run --match ann mails", "where are they?"}},
-        .description =
-            {"A cancelled task moves to the failed queue with the error 'cancelled', so taskwire "
-             "failed QUEUE retry undoes a mistake. A running command is terminated as at a "
-             "timeout.",
-             "The other ready, delayed and retrying tasks are replaced with copies, even with "
-             "--dry-run. They keep their start times, and their order unless workers take tasks "
-             "meanwhile. If this command is killed, tasks can be duplicated, but none is lost."},
-        .common_options = {"--id-file", "--header", "--match", "--dry-run", "--yes", "--url"},
-        .statuses = with_usual_statuses(
-            {{"0", "The tasks that were found are cancelled."},
-             {"1", "An id was not found, or you did not confirm."},
-             {"75", "The search is incomplete, or a task could not be cancelled yet."}})};
-    command_table table = make_table(
-        "cancel", std::move(help),
-        with_reader_options(
-            {{"--dry-run", takes::nothing(out.is_dry_run),
-              "Only print the id, state and place of each task"},
-             {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"},
-             {"--copy", takes::nothing(out.copies),
-              "Put back copies, even if that alters the messages",
-              "For a queue that may belong to another application; see taskwire peek."}},
-            out.reader),
-        out.shared);
-    management::add_api_option(table, out.reader.api_url);
-    add_selection_options(table, out.selected);
-    table.typed_only.insert({"--dry-run", "--yes"});
-    return table;
-}
-
 /// Follows the way that tasks take, so that none escapes: first the workers, which from then on
 /// cancel what they receive, then the retry queues, and last the work queue.
 /// *Lifetimes*: what it gets by reference is borrowed.
 class canceller {
   public:
-    canceller(session& run, const cancel_options& options, const task_selection& selection,
-              std::string queue)
+    canceller(session& run, const cancel_options& options)
         : session_(run),
           options_(options),
-          queue_(std::move(queue)),
-          selection_(selection),
-          search_(selection),
+          queue_(options.queue),
+          search_(options.selection),
           reader_(run.pool(), options.reader),
-          workers_(run, reader_.connection(), queue_, selection, options.reader.answer_time,
+          workers_(run, reader_.connection(), queue_, options.selection, options.reader.answer_time,
                    [this](const found_task& task, const std::string& worker) {
                        record(task.id, task.is_running ? "running" : "prefetched", worker);
                    }),
           signals_(run.executor()) {}
 
-    asio::awaitable<int> cancel(bool must_ask) {
-        if (must_ask) {
-            session_.log().line().print(
-                fmt::format("cancel all tasks of '{}' that match, including running ones? [y/N] ",
-                            printable(queue_)));
+    asio::awaitable<int> cancel() {
+        if (options_.must_ask) {
+            session_.log().line().print(fmt::format("cancel all tasks of '{}' that match, even "
+                                                    "running ones (--dry-run lists them)? [y/N] ",
+                                                    printable(queue_)));
             const bool is_wanted = co_await await_yes(session_.executor());
             if (!is_wanted) {
-                session_.log().plain("nothing was cancelled; --dry-run lists the tasks");
+                session_.log().plain("nothing was cancelled");
                 co_return to_int(exit_code::failed_tasks);
             }
         }
@@ -166,10 +115,11 @@ class canceller {
                 failed_queue_ = each.failed_queue;
             do_workers_reply_ = do_workers_reply_ || each.replies == true;
         }
-        if (const std::uint64_t count = state.other_consumers().value_or(0); count > 0)
+        other_consumer_count_ = state.other_consumers().value_or(0);
+        if (other_consumer_count_ > 0)
             session_.log().important_warning(
                 fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled",
-                            queue_, status::count_of(count, "consumer")));
+                            queue_, status::count_of(other_consumer_count_, "consumer")));
     }
 
     asio::awaitable<int> search_queue(std::string name) {
@@ -217,7 +167,7 @@ class canceller {
 
     /// After a problem the pass goes on, because that keeps the order of the queue.
     asio::awaitable<void> visit(browse::read_task task) {
-        const bool is_selected = !problem_ && selection_.matches(task.message);
+        const bool is_selected = !problem_ && options_.selection.matches(task.message);
         if (is_selected && !options_.is_dry_run) {
             const auto selected = std::make_shared<browse::read_task>(std::move(task));
             co_await move_to_failed_queue(selected);
@@ -234,12 +184,14 @@ class canceller {
             co_await create_failed_queue(reader_.connection(), failed_queue_);
         co_await outlet.ready();
         const delivery& message = task->message;
-        const failure_note note{.attempt = attempt_of(message.properties()),
-                                .error = std::string(cancelled_error),
-                                .host = host_name(),
-                                .failed_at_s = static_cast<std::uint64_t>(std::time(nullptr)),
-                                .queue = queue_,
-                                .origin = origin_of(message)};
+        failure_note note{.attempt = attempt_of(message.properties()) - 1,
+                          .error = std::string(cancelled_error),
+                          .host = host_name(),
+                          .failed_at_s = static_cast<std::uint64_t>(std::time(nullptr)),
+                          .queue = queue_,
+                          .origin = origin_of(message)};
+        if (note.origin.routing_key == source_) // a delayed task starts in a retry queue
+            note.origin.routing_key = queue_;
         task_copy copy(message.properties(), note, "", outlet.login());
         if (wire::measure(copy.properties()).size <= browse::small_properties_size_max) {
             outlet.publish(
@@ -330,9 +282,15 @@ class canceller {
             log.important_warning("interrupted before the search was complete");
             exit_status = signal_ == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);
         }
-        if (exit_status == 0 &&
-            !search_.report(log, fmt::format("waiting or running task of '{}'", queue_)))
+        const bool has_reached_all = workers_.has_reached_all() && other_consumer_count_ == 0;
+        const std::string searched = fmt::format(
+            "{} task of '{}'", has_reached_all ? "waiting or running" : "reachable", queue_);
+        if (exit_status == 0 && !search_.report(log, searched)) {
+            log.info("taskwire failed lists the tasks that have already failed or been cancelled");
             exit_status = to_int(exit_code::failed_tasks);
+        }
+        if (exit_status == 0 && !has_reached_all && !options_.selection.ids)
+            exit_status = to_int(exit_code::temporary);
         if (counts_.empty())
             return exit_status;
         std::vector<std::string> states;
@@ -351,7 +309,6 @@ class canceller {
     session& session_;
     const cancel_options& options_;
     std::string queue_;
-    const task_selection& selection_;
     task_search search_;
     status::status_reader reader_;
     cancel_call workers_;
@@ -363,6 +320,7 @@ class canceller {
     std::optional<advice> problem_;
     std::map<std::string_view, std::uint64_t> counts_; // by state
     std::string listing_;
+    std::uint64_t other_consumer_count_ = 0;
     int signal_ = 0;
     bool has_failed_queue_ = false;
     bool do_workers_reply_ = false;
@@ -371,43 +329,13 @@ class canceller {
 } // namespace
 
 int run_cancel(const invocation& call) {
-    cancel_options options;
-    const command_line line =
-        parse_command_line(table_of(options), call.arguments, options.shared.warnings);
-    if (line.answer) {
-        print(*line.answer);
+    const std::optional<cancel_options> options = parse_cancel_options(call);
+    if (!options)
         return to_int(exit_code::ok);
-    }
-    check(options.shared);
-    if (line.operands.empty())
-        throw usage_error("QUEUE is missing");
-    const std::string& queue = line.operands.front();
-    check_queue(queue);
-    if (is_timer_queue(queue))
-        throw usage_error(fmt::format(
-            "give the work queue, '{}'; its retry queues are searched too", owner_of(queue)));
-    std::vector<std::string>& ids = options.selected.ids;
-    ids.insert(ids.end(), line.operands.begin() + 1, line.operands.end());
-    const task_selection selection = make_selection(options.selected);
-    if (selection.is_everything())
-        throw usage_error("give the ids of the tasks, or a selection; --match '*' selects all");
-    const bool must_ask = !selection.ids && !options.is_confirmed && !options.is_dry_run;
-    if (must_ask && ::isatty(STDIN_FILENO) == 0)
-        throw usage_error("a selection without ids needs --yes when stdin is not a terminal");
-    std::string& failed_queue = options.reader.failed_queue;
-    if (failed_queue == queue)
-        throw usage_error("--failed-queue must not be QUEUE itself");
-    if (failed_queue == "drop" || failed_queue == "stop") // a worker's setting
-        failed_queue.clear();
-    session run(call, options.shared);
-    canceller tasks(run, options, selection, queue);
-    const int exit_status = run.run(tasks.cancel(must_ask), [&tasks] { tasks.close(); });
+    session run(call, options->shared);
+    canceller tasks(run, *options);
+    const int exit_status = run.run(tasks.cancel(), [&tasks] { tasks.close(); });
     return print(tasks.listing()) ? exit_status : exit_by_signal(SIGPIPE);
-}
-
-command_table cancel_table() {
-    static cancel_options options;
-    return table_of(options);
 }
 
 } // namespace taskwire::tools::admin

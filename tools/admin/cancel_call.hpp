@@ -37,6 +37,7 @@ class cancel_call {
 
     /// True if a worker has left with selected tasks, which may be back in the queue.
     bool has_lost_worker() const { return has_lost_worker_; }
+    bool has_reached_all() const { return refusals_.empty() && problem_.empty(); }
     /// Warns of workers that have not taken part. Returns false if one has not finished.
     bool report() const;
 

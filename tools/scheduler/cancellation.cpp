@@ -42,8 +42,9 @@ void scheduler::end_cancelled(task& cancelled, const run_result& run) {
                             .error = std::string(cancelled_error),
                             .stderr_tail = run.stderr_tail};
     cancelled.is_counted = true; // a stop or a lost claim now treats it like any failed task
-    complete(cancelled, {task_outcome::failed, run.wall_time}, result,
-             {{.to = destination::failed_queue, .failure = result}});
+    complete(
+        cancelled, {task_outcome::failed, run.wall_time}, result,
+        {{.to = destination::failed_queue, .failure = result, .ran_for = cancelled.ran_for(now_)}});
 }
 
 } // namespace taskwire::tools::scheduling

@@ -44,7 +44,8 @@ task_copy copy_publisher::copy_of(const scheduling::outgoing& message, const del
         return {task.properties(), note, id, by_.login()};
     }
     const scheduling::run_result& result = *message.failure;
-    const failure_note note{.attempt = attempt_of(task.properties()),
+    const bool is_attempt = message.ran_for || result.error != cancelled_error;
+    const failure_note note{.attempt = attempt_of(task.properties()) - (is_attempt ? 0 : 1),
                             .error = result.error,
                             .exit_status = result.exit_status,
                             .host = host_name(),
