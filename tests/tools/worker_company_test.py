@@ -201,6 +201,8 @@ class Cancelling(SeededCase):
         self.own_queue("")
         self.other = self.own_queue("-other")
         self.produce(*self.type)
+        # A queue that the producer is just creating can nack a worker's copy.
+        self.channel.queue_declare(self.rung(1000), durable=True, arguments=self.rung_arguments(1000))
         self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
         kinds = self.chance.sample(range(5), 3)
         self.hire(kinds[0])
@@ -227,7 +229,10 @@ class Cancelling(SeededCase):
         lock.close()
         reported = re.findall(r"cancelled (\S+): ", err)
         print(self.seed, err.splitlines()[-1], flush=True)
-        self.assertEqual(command.returncode, int("--match" not in selection and set(reported) != selected), err)
+        if "--match" in selection:
+            self.assertEqual(command.returncode, 75 if self.has_old_worker else 0, err)
+        else:
+            self.assertEqual(command.returncode, int(set(reported) != selected), err)
         self.assertEqual("did not take part" in err, bool(self.has_old_worker), err)
         self.operate("wait", *WITHIN, "--retry", "1s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
         failed = [json.loads(each) for each in self.operate("failed", self.queue, "ls", "--json").splitlines()]
