@@ -40,6 +40,7 @@ class PeekOrder(SelectionCase):
         self.publish(b"b", headers={"task-crashes": 1})
         self.produce("c", "d")
         self.assertEqual(self.peek("-n", "3"), list("abc"))
+        self.assertIn("all were copied", self.taskwire("peek", self.queue)[1])
         self.assertEqual(self.bodies(), list("abcd"))
 
     def test_a_paused_queue_keeps_its_order_while_a_task_runs(self):
@@ -85,7 +86,7 @@ class Selection(SelectionCase):
                                   (["--match", "^3$", "-H", "odd=1"], "3")):
             for n in range(6):
                 self.publish(str(n), message_id=f"m{n}", reply_to=f"r{n % 3}", headers={"odd": n % 2})
-            ids = {"input": "m2\r\n\nm5\n"}
+            ids = {"input": "m2 \r\n\nm5\n"}
             listed = self.taskwire("failed", self.queue, "--failed-queue", self.queue, "--json", *options, **ids)[0]
             self.assertEqual([json.loads(each)["id"][1] for each in listed.splitlines()], list(expected))
             self.assertEqual(self.peek(*options, **ids), list(expected))
@@ -127,6 +128,10 @@ class Selection(SelectionCase):
         self.produce("a")
         self.assertIn("1 ready task", self.taskwire("purge", "-qy", "--failed", self.queue)[1])
 
+    def test_purge_warns_of_a_failed_queue_that_it_does_not_purge(self):
+        self.produce()
+        self.assertIn("without --failed", self.taskwire("purge", "-y", "--failed-queue", "other", self.queue)[1])
+
 
 class Failed(SelectionCase):
     def setUp(self):
@@ -149,6 +154,7 @@ class Failed(SelectionCase):
         for options in (["--error", "[Errno 7] (at /7)"], ["--limit", "1"]):
             self.act("retry", self.act("ls", *options)[0].splitlines()[1].split()[0])
         self.assertEqual(self.bodies(), ["7", "0"])
+        self.assertEqual(self.act("ls", "--error", "sh: a || b failed")[0], "")
         summary = self.act()[0].splitlines()[1].split(maxsplit=1)[1]
         self.assertIn("10 retried", self.act("retry", "all", "--error", summary)[1])
 

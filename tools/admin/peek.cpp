@@ -161,11 +161,13 @@ class peeker {
     const peek_result& result() const { return result_; }
     bool was_interrupted() const { return pass_.signal() != 0; }
 
-    /// "" if the order is as it was.
-    std::string describe_reordering() {
+    /// "" if there are none.
+    std::string describe_copies() {
         const std::uint64_t copied = pass_.replaced_count();
-        if (copied == 0 || copied >= ready_count())
+        if (copied == 0)
             return {};
+        if (copied >= ready_count())
+            return "; all were copied in order, which restarts any TTL";
         return fmt::format("; {} moved to the end of the queue{}", grouped(copied), why_reordered_);
     }
 
@@ -177,7 +179,7 @@ class peeker {
         const std::string matches =
             is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
         log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
-                              grouped(ready_count()), queue_, describe_reordering()));
+                              grouped(ready_count()), queue_, describe_copies()));
         if (!is_complete)
             return exit_code::temporary;
         return has_all_ids ? exit_code::ok : exit_code::failed_tasks;
@@ -270,7 +272,7 @@ int run_peek(const invocation& call) {
     const int exit_status = run.run(tasks.read());
     const peek_result& result = tasks.result();
     if (tasks.was_interrupted())
-        run.log().warning("interrupted" + tasks.describe_reordering());
+        run.log().warning("interrupted" + tasks.describe_copies());
     if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);

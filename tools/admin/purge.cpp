@@ -128,13 +128,20 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
 
 int run_purge(const invocation& call) {
     purge_options options;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false);
+    command_line line;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false, &line);
     if (!queues)
         return to_int(exit_code::ok);
     options.takes_ready = options.takes_ready || options.takes_all ||
                           !(options.takes_waiting || options.takes_failed);
     options.takes_waiting = options.takes_waiting || options.takes_all;
     options.takes_failed = options.takes_failed || options.takes_all;
+    if (!options.takes_failed)
+        warn_if_typed(line, {"--failed-queue"}, "on what is deleted without --failed",
+                      options.shared.warnings);
+    if (!options.takes_waiting)
+        warn_if_typed(line, {"--retry"}, "on what is deleted without --waiting",
+                      options.shared.warnings);
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("purge needs --yes when stdin is not a terminal");
     session run(call, options.shared);

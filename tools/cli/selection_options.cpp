@@ -23,7 +23,7 @@ void read_id_file(const std::string& path, task_selection::name_set& ids) {
         read_text_file("--id-file", path == "-" ? "/dev/stdin" : path, id_file_size_max));
     for (std::string line; std::getline(lines, line);)
         if (!trimmed(line).empty())
-            ids.insert(line);
+            ids.emplace(trimmed(line));
 }
 
 bool is_start_of_uuid(const std::string& text) {

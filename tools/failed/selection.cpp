@@ -29,6 +29,11 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
 }
 
 std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
+    // These come from a shell command in a pasted error. As alternatives they would match too much.
+    if (text.find("||") != std::string::npos || text.find(" | ") != std::string::npos) {
+        out = error_pattern{text, nullptr};
+        return {};
+    }
     const auto compiled = std::make_shared<regex_t>();
     const int fault = ::regcomp(compiled.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
     if (fault != 0 && text.find(' ') == std::string::npos) { // a pasted error has several words
