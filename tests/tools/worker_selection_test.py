@@ -152,7 +152,9 @@ class Failed(SelectionCase):
 
     def test_printed_ids_and_errors_select_their_tasks(self):
         for options in (["--error", "[Errno 7] (at /7)"], ["--limit", "1"]):
-            self.act("retry", self.act("ls", *options)[0].splitlines()[1].split()[0])
+            listed = self.act("ls", *options)[0].splitlines()[1].split()[0]
+            self.act("retry", listed)
+            self.assertEqual(len(self.peek("--id", listed)), 1)
         self.assertEqual(self.bodies(), ["7", "0"])
         self.assertEqual(self.act("ls", "--error", "sh: a || b failed")[0], "")
         summary = self.act()[0].splitlines()[1].split(maxsplit=1)[1]

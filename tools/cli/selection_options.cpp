@@ -4,7 +4,6 @@
 #include <cli/text_file.hpp>
 #include <cli/usage_error.hpp>
 #include <encoding/text.hpp>
-#include <task_format/format.hpp>
 
 #include <fmt/format.h>
 
@@ -24,12 +23,6 @@ void read_id_file(const std::string& path, task_selection::name_set& ids) {
     for (std::string line; std::getline(lines, line);)
         if (!trimmed(line).empty())
             ids.emplace(trimmed(line));
-}
-
-bool is_start_of_uuid(const std::string& text) {
-    const std::string uuid = make_uuid_v7(0, {});
-    return text.size() >= uuid.find('-') && text.size() < uuid.size() &&
-           time_of_uuid_v7(text + uuid.substr(text.size()));
 }
 
 } // namespace
@@ -121,8 +114,6 @@ std::vector<std::string> task_search::missing_ids() const {
 bool task_search::report(reporter& log, std::string_view tasks) const {
     const std::vector<std::string> missing = missing_ids();
     report_missing_ids(log, tasks, missing, selection_.has_filters());
-    if (std::ranges::any_of(missing, is_start_of_uuid))
-        log.info("only taskwire failed takes the start of an id; its --json prints whole ids");
     if (missing.empty() && found_count_ == 0 && !selection_.is_everything())
         report_no_match(log, tasks, selection_);
     return missing.empty();

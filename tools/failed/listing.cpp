@@ -1,8 +1,10 @@
 #include <failed/listing.hpp>
 
+#include <broker/file_name.hpp>
 #include <console/text_table.hpp>
 #include <encoding/text.hpp>
 #include <failed/selection.hpp>
+#include <task_format/format.hpp>
 #include <task_format/task_line.hpp>
 #include <units/size.hpp>
 
@@ -31,13 +33,20 @@ constexpr std::size_t error_width_min = 40;
 constexpr std::size_t gap = 2; // between columns
 using row = std::array<std::string, column_count>;
 
+/// Our UUIDs start with the time, so they are shown by their random tag, which every command takes.
+std::string short_id_of(std::string_view id, std::size_t size) {
+    if (time_of_uuid_v7(id))
+        return output_tag_of(id);
+    while (shortened(id, size).size() < std::min(size, id.size()))
+        ++size; // half a character could not be pasted
+    return printable(id.substr(0, size));
+}
+
 row cells_of(const failed_task& task, std::size_t id_size) {
     const auto local = [](std::uint64_t since_1970_s) {
         return fmt::format("{:%F %T}", fmt::localtime(static_cast<std::time_t>(since_1970_s)));
     };
-    while (shortened(task.id, id_size).size() < std::min(id_size, task.id.size()))
-        ++id_size; // half a character could not be pasted
-    return {printable(std::string_view(task.id).substr(0, id_size)),
+    return {short_id_of(task.id, id_size),
             task.failed_at_s != 0 ? local(task.failed_at_s) : "-",
             task.attempts ? std::to_string(*task.attempts) : "-",
             task.exit_status ? std::to_string(*task.exit_status) : "-",
