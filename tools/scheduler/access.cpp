@@ -10,10 +10,21 @@ bool needs_consumer(const queue_traits& traits) {
     return traits.is_auto_delete || traits.expires || !traits.is_complete;
 }
 
+/// True if each of several queues can keep the worker busy with its own share of the prefetch.
+bool can_divide_prefetch(const scheduler_options& options) {
+    constexpr std::size_t buffered_share_min = 8; // a smaller one is slower than fetching
+    return !options.is_strict && !options.limits_starts() && options.batch_size == 1 &&
+           options.prefetch_share(std::ranges::min(options.weights)) >=
+               (options.has_buffer_slots ? buffered_share_min : options.slot_count);
+}
+
 /// A fetch would bypass the active consumer. It takes no task ahead, because a stop would change
 /// their order.
-pinned_consumer single_active_access(const scheduler_options& options, const queue_traits& traits) {
-    const std::size_t share = options.slot_count * options.batch_size / options.consumer_count;
+pinned_consumer single_active_access(const scheduler_options& options, std::size_t queue,
+                                     const queue_traits& traits) {
+    std::size_t share = options.slot_count * options.batch_size / options.consumer_count;
+    if (can_divide_prefetch(options))
+        share = std::min(share, options.prefetch_share(options.weights[queue]));
     pinned_consumer result{.consumers = {1, share}, .is_single_active = true};
     // The consumer of a batch can be running tasks while it has credit.
     if (needs_consumer(traits) || options.fetches_on_demand() || share > 1)
@@ -26,21 +37,13 @@ pinned_consumer single_active_access(const scheduler_options& options, const que
     return result;
 }
 
-/// True if each of several queues can keep the worker busy with its own share of the prefetch.
-bool can_divide_prefetch(const scheduler_options& options) {
-    constexpr std::size_t buffered_share_min = 8; // a smaller one is slower than fetching
-    return !options.is_strict && !options.limits_starts() && options.batch_size == 1 &&
-           options.prefetch_share(std::ranges::min(options.weights)) >=
-               (options.has_buffer_slots ? buffered_share_min : options.slot_count);
-}
-
 } // namespace
 
 queue_access choose_access(const scheduler_options& options, std::size_t queue,
                            const queue_traits& traits) {
     using enum fetching::consumer;
     if (traits.has_single_active_consumer)
-        return single_active_access(options, traits);
+        return single_active_access(options, queue, traits);
     if (options.fetches_on_demand()) {
         if (!needs_consumer(traits) && can_divide_prefetch(options))
             return standing_consumers{1, options.prefetch_share(options.weights[queue])};
