@@ -43,7 +43,7 @@ class Pages(unittest.TestCase):
     def test_what_is_committed_is_what_the_tables_say(self):
         subprocess.run([TOOLS / "manual/write.sh", GENERATOR, self.folder], check=True)
         written = [each.relative_to(self.folder) for each in self.folder.rglob("*") if each.is_file()]
-        self.assertEqual(len(written), 47)
+        self.assertEqual(len(written), 49)
         stale = [str(each) for each in written if (TOOLS / each).read_text() != (self.folder / each).read_text()]
         self.assertFalse(stale, "build the target `manual`")
 

@@ -78,6 +78,8 @@ class canceller {
     asio::awaitable<int> search_everywhere() {
         co_await workers_.announce(options_.is_dry_run ? cancel_mode::find : cancel_mode::cancel);
         const int exit_status = co_await search_queues();
+        if (!options_.is_dry_run)
+            co_await workers_.await_deliveries();
         co_await workers_.announce(cancel_mode::end);
         co_return exit_status;
     }

@@ -81,6 +81,23 @@ asio::awaitable<void> cancel_call::announce(cancel_mode mode) {
     }
 }
 
+asio::awaitable<void> cancel_call::await_deliveries() {
+    constexpr std::chrono::milliseconds quiet_time{250};
+    constexpr std::chrono::seconds time_max{5};
+    const async_mutex::guard alone = co_await asking_.lock();
+    const auto deadline = std::chrono::steady_clock::now() + time_max;
+    const auto is_quiet = [](const auto& each) {
+        return each.second.progress.found.empty() && each.second.progress.ending == 0;
+    };
+    wake_up pause(session_.executor());
+    while (!workers_.empty() && !is_hurried_ && std::chrono::steady_clock::now() < deadline) {
+        co_await pause.wait_for(quiet_time);
+        co_await ask();
+        if (std::ranges::all_of(workers_, is_quiet))
+            break;
+    }
+}
+
 asio::awaitable<void> cancel_call::keep_alive() {
     while (!is_closed_) {
         co_await closed_.wait_for(next_part() < parts_.size() ? settle_pause : renewal_interval);

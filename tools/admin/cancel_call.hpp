@@ -29,9 +29,12 @@ class cancel_call {
     /// Returns when the workers have the selection, and no selected task is on its way to a queue.
     /// With cancel_mode::end, it also awaits the cancelled tasks. *Errors*: throws taskwire::error.
     asio::awaitable<void> announce(cancel_mode mode);
+    /// Tasks that have left the queue can still be on their way to a worker. So this keeps the
+    /// selection in force until the workers stop finding tasks, or for a few seconds.
+    asio::awaitable<void> await_deliveries();
     /// Renews the selection until close().
     asio::awaitable<void> keep_alive();
-    /// announce() no longer waits for tasks.
+    /// Ends all waiting for tasks.
     void hurry() { is_hurried_ = true; }
     void close();
 
