@@ -117,7 +117,8 @@ void task_book::judge(bool are_crashes_exact, const tools::scheduling::retry_pol
         // A crash between the copy of a lease and the original's acknowledgement doubles the task.
         const auto is_own = [&](const auto& lease) { return &entries_.at(lease.second) == &each; };
         const bool may_be_doubled = each.plan.is_deadly && std::ranges::any_of(leases_, is_own);
-        if (each.has_met_fault && (!are_crashes_exact || may_be_doubled))
+        const bool may_miss_run = each.plan.is_deadly && each.has_foreign_crash;
+        if (each.has_met_fault && (!are_crashes_exact || may_be_doubled || may_miss_run))
             continue;
         const bool fails =
             each.plan.is_deadly ||

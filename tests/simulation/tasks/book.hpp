@@ -53,6 +53,8 @@ class task_book {
     std::uint64_t lost_runs(std::uint32_t task) const { return of(task).lost_runs; }
     /// A fault has hit this task, so it may run again or leave a copy behind. A stop is no fault.
     void on_fault(std::uint32_t task);
+    /// Another task has killed the worker in which it waited. The broker counts that like a run.
+    void on_foreign_crash(std::uint32_t task) { of(task).has_foreign_crash = true; }
     bool has_met_fault(std::uint32_t task) const { return of(task).has_met_fault; }
 
     // its runs
@@ -85,6 +87,7 @@ class task_book {
         std::set<std::size_t> chained = {}; ///< positions
         std::uint64_t reply_count = 0;
         bool has_met_fault = false;
+        bool has_foreign_crash = false;
         bool is_robbed = false;
         bool is_deleted = false;
         bool is_over = false;

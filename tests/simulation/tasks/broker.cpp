@@ -300,6 +300,8 @@ void broker::give_back(place which, bool is_failure) {
     unacked_.erase(which);
     if (time_.now() <= faulty_until_[by])
         book_.on_fault(what.task);
+    if (foreign_crashes_.contains(by))
+        book_.on_foreign_crash(what.task);
     if (from == tasks)
         book_.on_run_lost(what.task);
     what.is_redelivered = true;

@@ -85,6 +85,8 @@ class broker {
     void on_fault(session which, time_point until) {
         faulty_until_[which] = std::max(faulty_until_[which], until);
     }
+    /// The same: another task is to blame for the deliveries that it loses.
+    void on_foreign_crash(session which) { foreign_crashes_.insert(which); }
     /// `time`: after which messages go to the queue of tasks; 0: never.
     void declare(const std::string& name, std::chrono::milliseconds time);
     /// False: it was returned.
@@ -179,6 +181,7 @@ class broker {
     settings how_;
     std::map<std::string, queue> queues_;
     std::set<session> closed_;
+    std::set<session> foreign_crashes_;
     std::map<session, time_point> faulty_until_;
     std::map<std::uint64_t, unacked> unacked_;
     std::map<session, consumer> consumers_;

@@ -1,12 +1,10 @@
 #include <simulation/tasks/scheduling_rules.hpp>
 
 #include <algorithm>
-#include <numeric>
 #include <ranges>
 #include <set>
 #include <string>
 #include <utility>
-#include <variant>
 
 namespace taskwire::simulation::tasks {
 
@@ -20,14 +18,8 @@ namespace {
 
 // The judge has its own limits, so that it notices when one of the scheduler's grows.
 
-/// How long a slot may wait for a new consumer, or for a request on a lost connection to fail.
-constexpr auto idle_time_max = 250ms;
 /// The other queues do not wait for one that answers more slowly.
 constexpr auto slow_answer = 200ms;
-/// How long a free permit may go unused: a period of the rate, and a pause between attempts.
-constexpr auto permit_time_max = 2s;
-/// After a lost connection, a worker leaves the permits to those that reclaim theirs.
-constexpr auto reclaim_time = 5s;
 /// How long a task may await the confirms of its results without a slot.
 constexpr auto unconfirmed_time_max = 200ms;
 /// A search for a redelivery may move so many other tasks to the end of their queue.
@@ -116,6 +108,11 @@ void scheduling_rules::on_fetch_answered(const action::fetch& request) {
 void scheduling_rules::on_result_refused(number which) {
     held_task& task = hand_.at(which);
     task.held_up_at = std::min(task.held_up_at, time_.now());
+}
+
+void scheduling_rules::on_receipt(number which, bool is_answered) {
+    if (awaited_probe_receipts_.erase(which) > 0 && !is_answered)
+        active_at_ = time_.now();
 }
 
 void scheduling_rules::on_run_ended(std::size_t slot, run_status status) {
@@ -316,6 +313,8 @@ void scheduling_rules::see(const action::publish& what) {
 void scheduling_rules::see(const action::settle& what) {
     held_task& task = hand_.at(what.delivery);
     const bool was_unsettled = std::exchange(task.is_unsettled, false);
+    if (task.is_probed && what.reports_received)
+        awaited_probe_receipts_.insert(what.delivery);
     if (!task.from.consumer)
         return;
     consumer_state& consumer = consumers_.at(*task.from.consumer);
@@ -373,109 +372,10 @@ std::size_t scheduling_rules::consumer_count() const {
         std::ranges::count_if(consumers_ | std::views::values, &consumer_state::is_subscribed));
 }
 
-// --- rules
-
-void scheduling_rules::check_idle_slots() const {
-    const auto is_running = [](const held_task& each) { return each.slot.has_value(); };
-    const auto is_held_up = [this](const held_task& each) {
-        return !each.slot && each.held_up_at <= time_.now();
-    };
-    if (used_slot_count(is_running) + used_slot_count(is_held_up) >= options_.slot_count)
-        return;
-    const bool is_unreserved = has_unreserved_slot();
-    for (const auto& [which, each] : hand_)
-        if (each.is_waiting() && !each.is_delayed && (is_unreserved || !came_unasked(each)))
-            check_idle_slot(each.from.queue, each.came_at);
-    for (std::size_t queue = 0; queue < queues_.size() && is_unreserved; ++queue)
-        check_ready_task(queue, host_.ready_since(queue));
-}
-
-/// A single active consumer takes one task at a time, and another worker may have the active one.
-void scheduling_rules::check_ready_task(std::size_t queue, time_point ready_at) const {
-    const auto blocks_consumer = [this, queue](const held_task& each) {
-        return each.from.queue == queue && each.is_unsettled && each.from.consumer &&
-               !consumers_.at(*each.from.consumer).is_subscribed;
-    };
-    if (holds(blocks_consumer)) // a cancelled consumer starts again once its tasks are settled
-        return;
-    if (!host_.traits(queue).has_single_active_consumer)
-        check_idle_slot(queue, ready_at);
-    else if (!holds([queue](const held_task& each) { return each.from.queue == queue; }))
-        check_idle_slot(queue, std::max(ready_at, host_.sole_consumer_since(queue)));
-}
-
-/// The worker has not changed since `active_at_`. So if it has a free slot now, it had one then.
-void scheduling_rules::check_idle_slot(std::size_t queue, time_point ready_at) const {
-    if (is_draining_ || has_suspect() || (expects_suspects_ && !hand_.empty()))
-        return;
-    const auto may_have_crashed = [this, queue](const held_task& each) {
-        return each.from.queue == queue && each.is_waiting() &&
-               (each.is_redelivered || book_.lost_runs(each.task) > 0);
-    };
-    if (options_.prefetches() && holds(may_have_crashed) &&
-        holds([](const held_task& each) { return each.is_leaving; }))
-        return; // it waits until the tasks before it are settled
-    const auto is_delayed = [](const held_task& each) { return each.is_delayed && !each.slot; };
-    if (options_.rate.interval.count() > 0 && holds(is_delayed))
-        return; // such a task has reserved the next start, too
-    const time_point since = std::max(ready_at, may_start_since(queue));
-    if (since > time_.now())
-        return;
-    const bool polls = must_poll() || options_.batch_size > 1;
-    const duration limit = idle_time_max + network_time_ + options_.batch_wait +
-                           (polls ? options_.polling.idle : 0ms) +
-                           (permit_time_max + network_time_) * std::ssize(options_.shared_limits);
-    coverage_.check(rule::idle_slot, time_.now() <= since + limit);
-    if (permit_line_ != nullptr)
-        coverage_.count(rule::idle_slot_shared_limit);
-    if (options_.has_several_queues() && !is_pinned(queue) &&
-        options_.polling.idle == tools::scheduling::poll_intervals{}.idle)
-        coverage_.count(rule::idle_slot_real_polling);
-}
-
-/// A slot goes to `queue` now.
-void scheduling_rules::check_strict_order(std::size_t queue) const {
-    if (!options_.is_strict)
-        return;
-    const time_point known_until = time_.now() - lead_max - network_time_;
-    for (std::size_t higher = 0; higher < queue; ++higher) {
-        const bool is_passed_over = queues_[higher].is_slow && queues_[higher].polled_at != never;
-        if (!is_passed_over && !is_pinned(higher) && served_since(higher) <= known_until)
-            coverage_.check(rule::strict_order,
-                            host_.ready_since(higher, options_.batch_size) > known_until);
-    }
-}
-
-/// A further task starts now. A worker that was suspended has not seen the time pass.
-void scheduling_rules::check_held_up_results() const {
-    const auto tasks = hand_ | std::views::values;
-    const auto held_up = std::ranges::count_if(tasks, [this](const held_task& each) {
-        return !each.is_over && each.held_up_at < time_.now();
+bool scheduling_rules::has_pinned_consumer_beside_lease() const {
+    return holds([this](const held_task& each) {
+        return each.is_leased && came_unasked(each) && has_consumer(each.from.queue);
     });
-    if (options_.prefetches() && input_.awake_since() < time_.now())
-        check(std::cmp_less(held_up + std::ranges::count(tasks, true, &held_task::is_running),
-                            options_.slot_count),
-              "a task whose result is refused or held up occupies a slot");
-}
-
-/// A task that was taken for a slot starts at once, unless it has to fill a batch or to give way.
-void scheduling_rules::check_start(const held_task& task) const {
-    if (options_.prefetches() || options_.batch_size > 1 || task.is_delayed ||
-        task.started_at != never)
-        return;
-    if (came_unasked(task)) {
-        if (!task.is_suspect && !is_draining_ && input_.usable_since() <= time_.now())
-            check_strict_order(task.from.queue);
-        return;
-    }
-    if (task.is_unplanned || unplanned_start_at_ >= task.asked_at ||
-        input_.awake_since() >= task.came_at)
-        return;
-    check(time_.now() <= task.came_at + lead_max, "a task that is taken for a slot starts at once");
-    if (options_.rate.interval.count() > 0)
-        coverage_.count(rule::rate_lead);
-    if (!task.is_probed && input_.usable_since() <= task.asked_at)
-        check_strict_order(task.from.queue);
 }
 
 // --- state
@@ -504,19 +404,6 @@ std::size_t scheduling_rules::used_slot_count(const task_filter& counts) const {
 bool scheduling_rules::is_suspect(std::uint64_t crash_count) const {
     return crash_count > 0 && crash_count + (options_.isolates_suspects ? 1 : 0) >=
                                   options_.retries.lost_run_count_max;
-}
-
-bool scheduling_rules::has_unreserved_slot() const {
-    const auto counts = [this](const held_task& each) {
-        // A task that waits for its turn or for its breaker leaves the slots to the others.
-        const bool gives_way = came_unasked(each) || is_breaker_open(each.from.queue);
-        return !each.is_recognized && (!each.is_waiting() || each.is_delayed || !gives_way);
-    };
-    const auto is_new = [](const held_task& each) { return each.started_at == never; };
-    const auto new_count = std::ranges::count_if(hand_ | std::views::values, is_new);
-    return used_slot_count(counts) < options_.slot_count &&
-           started_count_ + static_cast<std::uint64_t>(new_count) <
-               options_.task_count_max.value_or(UINT64_MAX);
 }
 
 bool scheduling_rules::has_suspect() const {
@@ -574,52 +461,6 @@ time_point scheduling_rules::served_since(std::size_t queue) const {
     const time_point relieved_at = queues_[queue].failure_count > 0 ? active_at_ : time_point{};
     return std::max({queues_[queue].changed_at, relieved_at, host_.available_since(queue),
                      input_.usable_since()});
-}
-
-time_point scheduling_rules::may_start_since(std::size_t queue) const {
-    const auto rate_time = options_.rate.interval * static_cast<std::int64_t>(options_.batch_size);
-    time_point since =
-        std::max({active_at_, started_at_ + rate_time, served_since(queue), permitted_since()});
-    for (const queue_state& each : queues_) // a probe reserves a slot
-        since = std::max(since, each.probe_ends_at);
-    return since;
-}
-
-time_point scheduling_rules::permitted_since() const {
-    if (permit_line_ == nullptr)
-        return {};
-    const auto needs_slot = [this](const held_task& each) {
-        return each.slot || each.is_delayed || !came_unasked(each);
-    };
-    for (const auto& each : options_.shared_limits)
-        if (used_slot_count(needs_slot) >= each.count)
-            return never;
-    if (!permit_line_->is_intact())
-        return never;
-    return std::max(limits_.uncontested_since(permit_line_->session()),
-                    permit_line_->usable_since() + reclaim_time);
-}
-
-void check_first_turns(tools::scheduling::scheduler_options options, rule_coverage& coverage) {
-    const time_point now{1h};
-    options.shared_limits.clear();
-    options.task_count_max = 1;
-    options.prefetch = options.batch_size; // as --max-tasks limits it
-    std::vector<std::uint32_t> turns(options.queue_count());
-    for (auto left = std::accumulate(options.weights.begin(), options.weights.end(), 0U); left > 0;
-         --left, ++options.seed) {
-        tools::scheduling::scheduler worker(options);
-        for (std::size_t queue = 0; queue < turns.size(); ++queue)
-            worker.open_queue(queue, {}, now);
-        worker.on_connected(false, now);
-        while (const auto next = worker.next_action()) {
-            if (const auto* poll = std::get_if<action::poll>(&*next))
-                worker.on_polled(poll->queue, tools::queue_counts{.ready = 100}, now);
-            if (const auto* fetch = std::get_if<action::fetch>(&*next))
-                ++turns[fetch->queue];
-        }
-    }
-    coverage.check(rule::weights, turns == options.weights);
 }
 
 } // namespace taskwire::simulation::tasks

@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <scheduler/scheduler.hpp>
@@ -36,6 +37,7 @@ class scheduling_rules {
     void on_fetch_answered(const tools::scheduling::action::fetch& request);
     void on_postponed(number which) { hand_.at(which).leave(); }
     void on_result_refused(number which);
+    void on_receipt(number which, bool is_answered);
     void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
@@ -63,6 +65,8 @@ class scheduling_rules {
     /// Nor is any of its timers due.
     void on_quiet();
     std::size_t consumer_count() const;
+    /// A lease acknowledges its task, so such a consumer receives the next one without a free slot.
+    bool has_pinned_consumer_beside_lease() const;
     /// True if a free slot is not enough to choose the next task.
     bool must_poll() const { return options_.has_several_queues() || permit_line_ != nullptr; }
 
@@ -179,6 +183,7 @@ class scheduling_rules {
     const line* permit_line_;
     const tools::scheduling::scheduler_options& options_;
     std::map<number, held_task> hand_;
+    std::set<number> awaited_probe_receipts_; ///< these do not come over `input_`
     std::map<std::size_t, consumer_state> consumers_;
     std::vector<queue_state> queues_;
     time_point active_at_;            ///< when a slot was last taken or freed

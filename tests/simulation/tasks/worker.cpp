@@ -109,6 +109,9 @@ void worker::suspend(duration pause) {
 void worker::on_process_end() {
     if (!has_exited_ || !input_.is_intact() || !output_.is_intact())
         note_fault();
+    if (!has_exited_ && rules_.has_pinned_consumer_beside_lease())
+        for (const auto& [number, each] : consumers_)
+            host_.on_foreign_crash(each.channel.session);
 }
 
 void worker::note_fault() {
@@ -252,6 +255,7 @@ void worker::execute(const action::settle& what) {
     if (what.reports_received)
         over.call([] {},
                   [this, which, is_valid](bool is_answered) {
+                      rules_.on_receipt(which, is_answered);
                       scheduler_.on_ack_received(which, is_answered && is_valid, self_.now());
                       carry_out();
                   });

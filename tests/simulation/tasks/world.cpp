@@ -49,7 +49,9 @@ constexpr std::array regression_seeds{
     regression{8100404779, "the same, after polls that had skipped it during its fetches"},
     regression{8100555954, "a fetch overtook the probe of a higher queue that had a task"},
     regression{8100491766, "the last batch under --max-tasks started during its own fetch"},
-    regression{8210997208, "a single active consumer took the other queues' prefetch"}};
+    regression{8210997208, "a single active consumer took the other queues' prefetch"},
+    regression{8210569973, "a leased task killed a worker that held its pinned consumer's next"},
+    regression{8210866437, "a task waited for a receipt on a probe's silently lost connection"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
