@@ -112,7 +112,7 @@ taskwire_add_room(browse
     USES taskwire_tools_broker)
 taskwire_add_room(status
     SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp
-        status_text.cpp top_view.cpp trend.cpp vhost_listing.cpp
+        status_reader_counts.cpp status_text.cpp top_view.cpp trend.cpp vhost_listing.cpp
     USES taskwire_tools_management)
 
 # The subcommands. None sees another.
@@ -159,9 +159,9 @@ taskwire_add_room(failed
         options.cpp result.cpp run.cpp selection.cpp
     USES taskwire_tools_browse)
 taskwire_add_room(admin
-    SOURCES delete.cpp move.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp status.cpp
-        cancel.cpp cancel_call.cpp cancel_options.cpp top.cpp wait.cpp work_queue_pass.cpp
-        idle_check.cpp
+    SOURCES cancel.cpp cancel_call.cpp cancel_options.cpp delete.cpp idle_check.cpp move.cpp
+        move_options.cpp move_target.cpp pause.cpp peek.cpp purge.cpp session.cpp state_queues.cpp
+        status.cpp top.cpp wait.cpp work_queue_pass.cpp
     USES taskwire_tools_browse taskwire_tools_status)
 taskwire_add_room(topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp

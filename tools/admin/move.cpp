@@ -1,10 +1,10 @@
 #include <admin/commands.hpp>
 
+#include <admin/move_options.hpp>
 #include <admin/move_target.hpp>
 #include <admin/work_queue_pass.hpp>
 #include <browse/unknown_outcome.hpp>
 #include <cli/selection_options.hpp>
-#include <cli/takes.hpp>
 #include <status/status_text.hpp>
 #include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
@@ -20,75 +20,6 @@
 namespace taskwire::tools::admin {
 
 namespace {
-
-struct move_options {
-    shared_options shared;
-    shared_options target; // only its URL
-    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
-    std::optional<std::uint64_t> count;
-    selection_options selected;
-    task_selection selection;
-    target_checks checks;
-    bool takes_retries = false;
-
-    bool is_search() const { return takes_retries || !selection.is_everything(); }
-    bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
-};
-
-command_help move_help() {
-    return {
-        .summary = "move tasks to another queue or broker",
-        .usage = {"[OPTIONS] FROM TO", "--retries [OPTIONS] FROM [TO]"},
-        .examples = {{"taskwire move mails later", "all ready tasks"},
-                     {"taskwire move -n 100 later mails", "the first hundred"},
-                     {"taskwire move --retries mails", "run its waiting retries now"},
-                     {"taskwire move -H customer=7 mails later", "the tasks with this header"},
-                     {"taskwire move --to-url amqp://new mails mails", "to another broker"}},
-        .description =
-            {"Each task is removed from FROM only after the broker has confirmed it in TO. If this "
-             "command is killed, some tasks can be in both queues, but none is lost. It moves the "
-             "tasks that are ready when it starts, with their properties and headers.",
-             "It stops if TO is full or discards tasks. AMQP does not reveal a length limit that a "
-             "policy sets. So unless TO is declared to reject tasks when it is full, tasks go one "
-             "at a time, and no faster than its consumers take them. With --api-url, it reads the "
-             "limits of TO instead.",
-             "Delayed tasks and retries stay behind, and "
-             "it prints the commands that move them.",
-             "With a selection, the other tasks are replaced with copies, in their order.",
-             "A moved task keeps its attempt count. To run failed tasks again, use taskwire failed "
-             "QUEUE retry instead."},
-        .common_options = {"--limit", "--retries", "--create", "--to-url", "--url"},
-        .statuses = with_usual_statuses(
-            {{"0", "The tasks were moved."},
-             {"1", "An id was not found."},
-             {"75", "Some tasks are still in FROM, or their outcome is unknown."}}),
-    };
-}
-
-command_table table_of(move_options& out) {
-    std::vector<option> options = with_reader_options(
-        {{"-n,--limit", takes::number(out.count), "Move at most N tasks"},
-         {"--retries", takes::nothing(out.takes_retries),
-          "Move waiting retries instead, so that they run now",
-          "TO defaults to FROM. Delayed tasks keep their start time."},
-         {"--create", takes::nothing(out.shared.create), "Create TO if it is missing"},
-         {"--unchecked", takes::nothing(out.checks.are_skipped),
-          "Assume that TO has no limit that drops tasks"},
-         {"--cautious", takes::nothing(out.checks.stops_in_doubt),
-          "Stop instead of warning if TO could drop tasks unnoticed"},
-         {"--to-url", takes::texts("URL", out.target.urls),
-          "Destination broker (default: the same as --url)",
-          "Options such as --cacert apply only to FROM. Use the URL's parameters for TO."},
-         {"--to-url-file", takes::text("FILE", out.target.url_file), "Read --to-url from FILE"}},
-        out.reader);
-    std::erase_if(options, [](const option& each) { return each.names == "--failed-queue"; });
-    command_table table = make_table("move", move_help(), std::move(options), out.shared, true);
-    management::add_api_option(table, out.reader.api_url);
-    add_selection_options(table, out.selected);
-    table.typed_only.insert({"--create", "--retries"});
-    table.only_one.push_back({"to-url-file", "to-url"});
-    return table;
-}
 
 /// Notes what a new message would forget, as a worker's copy does.
 void note_delivery(table& headers, const delivery& task) {
@@ -120,10 +51,10 @@ std::vector<std::string> occupied_retry_queues(const status::queue_status& found
 /// *Lifetimes*: what it gets by reference is borrowed.
 class mover {
   public:
-    mover(session& run, const move_options& options, std::string from, move_target& target)
+    mover(session& run, const move_options& options, move_target& target)
         : session_(run),
           options_(options),
-          from_(std::move(from)),
+          from_(options.from),
           target_(target),
           search_(options.selection),
           reader_(run.pool(), options.reader) {}
@@ -380,38 +311,18 @@ class mover {
 } // namespace
 
 int run_move(const invocation& call) {
-    move_options options;
-    command_line line;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 0, true, &line);
-    if (!queues)
+    const std::optional<move_options> parsed = parse_move_options(call);
+    if (!parsed)
         return to_int(exit_code::ok);
-    if (queues->size() < (options.takes_retries ? 1U : 2U))
-        throw usage_error(options.takes_retries ? "FROM is missing"
-                                                : "give two queues, FROM and TO");
-    if (queues->size() > 2)
-        throw usage_error(fmt::format("unexpected argument '{}'", queues->at(2)));
-    if (!options.shared.create)
-        warn_if_typed(line, {"--queue-type"}, "without --create", options.shared.warnings);
-    if (options.checks.stops_in_doubt)
-        warn_if_typed(line, {"--unchecked"}, "with --cautious", options.shared.warnings);
-    options.selection = make_selection(options.selected);
-    const std::string& from = queues->front();
-    const std::string& to = queues->back();
-    if (from == to && !options.has_target_broker() && !options.takes_retries)
-        throw usage_error("FROM and TO are the same queue; for another broker, give --to-url");
+    const move_options& options = *parsed;
     session run(call, options.shared);
     std::optional<connection_pool> other_broker;
     if (options.has_target_broker())
         other_broker.emplace(run.executor(), resolve(options.target, call.command, "--to-url"),
                              options.target.url_file, run.log());
-    move_target target(run, other_broker ? *other_broker : run.pool(), to, options.checks);
-    mover tasks(run, options, from, target);
+    move_target target(run, other_broker ? *other_broker : run.pool(), options.to, options.checks);
+    mover tasks(run, options, target);
     return run.run(tasks.move(), [&] { target.close(); });
-}
-
-command_table move_table() {
-    static move_options options;
-    return table_of(options);
 }
 
 } // namespace taskwire::tools::admin

@@ -3,6 +3,7 @@
 #include <broker/advice.hpp>
 #include <task_format/roll_call.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -55,6 +56,11 @@ struct queue_status {
     std::vector<std::string> notes = {}; // why something is unknown
     bool is_partial = false;             // nobody has asked for `waiting` and `failed`
 
+    void add_note(const std::string& text) {
+        if (std::ranges::count(notes, text) == 0)
+            notes.push_back(text);
+    }
+
     /// True if no retry or lease queue can have been overlooked.
     bool is_complete() const { return names == name_source::listing; }
     /// True if `waiting` may well be too low, because no worker has named its queues.
@@ -74,6 +80,9 @@ struct queue_status {
     count other_consumers() const {
         const std::uint64_t known = sum(&worker_report::consumers);
         return consumers ? count(*consumers > known ? *consumers - known : 0) : std::nullopt;
+    }
+    std::uint64_t unexplained_count() const {
+        return other_consumers().value_or(0) + silent_workers.value_or(0);
     }
     /// A sum, unless somebody who has not answered may add to it.
     count total(std::uint64_t worker_report::* field) const {

@@ -15,6 +15,8 @@ class refusal_cache {
     using time_point = std::chrono::steady_clock::time_point;
     static constexpr std::chrono::seconds age_max = std::chrono::minutes{5};
 
+    static error not_found() { return error(failure{make_error_code(reply_code::not_found)}); }
+
     void add(const std::string& name, const error& refusal, time_point now);
     /// Null if the broker should be asked.
     const error* find(const std::string& name, time_point now) const;
