@@ -29,10 +29,12 @@ def check_attempts(trial):
 
 
 def check_starts(trial):
+    redelivery_count = 0
     for attempt in trial.attempts:
         task = trial.tasks.get(attempt.task)
         if task and attempt.is_redelivered and not task.may_be_redelivered:
-            yield "redelivered", f"{attempt.task} was redelivered without a crash"
+            redelivery_count += 1
+            yield "redelivered", f"{attempt.task} was redelivered without a crash (number {redelivery_count})"
         if not attempt.worker.has_room(attempt.busy_workers):
             yield "overlap", f"{attempt.task} started beside {len(attempt.busy_workers)} other tasks"
 
