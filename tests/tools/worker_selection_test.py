@@ -5,6 +5,7 @@ Usage: worker_selection_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import json
 import os
+import subprocess
 import time
 
 import worker_support
@@ -60,6 +61,15 @@ class PeekOrder(SelectionCase):
         self.publish(*numbers(10_001))
         self.until_count(10_001)
         self.assertRegex(self.taskwire("peek", self.queue)[1], "10 moved to the end .* more than 10.000")
+
+    def test_an_interrupted_pass_shows_its_tasks(self):
+        self.produce("--queue-type", "classic", *numbers(9_000))
+        peek = subprocess.Popen(self.program("peek", "--json", "-n", "1", self.queue), stdout=subprocess.PIPE)
+        self.addCleanup(self.end, peek)
+        until(lambda: self.count() < 8_990, "the pass")
+        peek.terminate()
+        self.assertEqual(json.loads(peek.communicate(timeout=worker_support.PATIENCE_S)[0])["body"], "0")
+        self.until_count(9_000)
 
     def test_a_queue_with_another_failed_queue_is_ours(self):
         self.addCleanup(self.channel.queue_delete, self.queue + "-dead")
@@ -159,6 +169,10 @@ class Failed(SelectionCase):
         self.assertEqual(self.act("ls", "--error", "sh: a || b failed")[0], "")
         summary = self.act()[0].splitlines()[1].split(maxsplit=1)[1]
         self.assertIn("10 retried", self.act("retry", "all", "--error", summary)[1])
+
+    def test_an_error_pattern_is_a_regular_expression(self):
+        self.assertIn("--exit 1 does not", self.act("ls", "--error", "exit status 1")[1])
+        self.assertIn("2 retried", self.act("retry", "all", "--error", "Errno 3. | 7. ")[1])
 
     def test_only_a_typed_option_without_effect_gets_a_warning(self):
         self.assertIn("--body has no effect", self.act("ls", "--body")[1])

@@ -30,7 +30,8 @@ command_help cancel_help() {
         .common_options = {"--id-file", "--header", "--match", "--dry-run", "--yes", "--url"},
         .statuses = with_usual_statuses(
             {{"0", "The tasks that were found are cancelled."},
-             {"1", "An id was not found, or you did not confirm."},
+             {"1", "An id was not found in the queues or in the workers that took part, or you did "
+                   "not confirm."},
              {"75", "The search is incomplete, or a task could not be cancelled yet."}}),
     };
 }

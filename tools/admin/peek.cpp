@@ -273,7 +273,7 @@ int run_peek(const invocation& call) {
     const peek_result& result = tasks.result();
     if (tasks.was_interrupted())
         run.log().warning("interrupted" + tasks.describe_copies());
-    if (exit_status != 0)
+    else if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);
     const std::string text =
@@ -282,7 +282,7 @@ int run_peek(const invocation& call) {
             : join_lines(align_rows(result.rows, "<>><"), out.is_tty ? out.width : 0);
     if (!print(text))
         return exit_by_signal(SIGPIPE);
-    return to_int(tasks.summarize());
+    return exit_status != 0 ? exit_status : to_int(tasks.summarize());
 }
 
 command_table peek_table() {

@@ -119,6 +119,15 @@ void warn_of_unused_options(const command_line& line, failed_options& options) {
         warn_if_typed(line, {"--json"}, "with show --body", warnings);
 }
 
+/// The summary's line "exit status 1" is also a regular expression that matches 127.
+void warn_of_longer_statuses(std::string_view pattern, std::vector<std::string>& warnings) {
+    for (int status = 1; status * 10 <= 255; ++status)
+        if (pattern == fmt::format("exit status {}", status))
+            warnings.push_back(fmt::format(
+                "--error also matches longer numbers, such as status {0}0; --exit {0} does not",
+                status));
+}
+
 } // namespace
 
 std::optional<std::string> parse_failed_options(const std::vector<std::string>& arguments,
@@ -133,6 +142,8 @@ std::optional<std::string> parse_failed_options(const std::vector<std::string>& 
     if (options.changes_tasks() && !line.typed.contains("--limit"))
         options.count_max = 0;
     warn_of_unused_options(line, options);
+    if (options.which.error && !options.which.exit_status)
+        warn_of_longer_statuses(options.which.error->text, options.shared.warnings);
     check(options.shared);
     if (options.failed_queue.empty())
         options.failed_queue = failed_queue_of(options.queue);

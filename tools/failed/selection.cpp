@@ -29,8 +29,8 @@ bool selection::takes(const failed_task& task, std::uint64_t now_s) const {
 }
 
 std::string parse_pattern(const std::string& text, std::optional<error_pattern>& out) {
-    // These come from a shell command in a pasted error. As alternatives they would match too much.
-    if (text.find("||") != std::string::npos || text.find(" | ") != std::string::npos) {
+    // This comes from a shell command in a pasted error. An empty alternative would match all.
+    if (text.find("||") != std::string::npos) {
         out = error_pattern{text, nullptr};
         return {};
     }
