@@ -2,6 +2,8 @@
 #include <fstream>
 #include <sstream>
 
+#include <taskwire/detail/login_certificate.hpp>
+
 #include "played.hpp"
 #include "tls_identity.hpp"
 
@@ -116,6 +118,20 @@ TEST_CASE_FIXTURE(mutual_tls, "a client falls back to the certificate that has l
         CHECK(accept());
     }
     std::filesystem::remove(file);
+}
+
+TEST_CASE("a refusal of the earlier certificate does not make an outage fatal") {
+    detail::login_certificate certificate;
+    tls_options tls;
+    tls.certificate_pem = "expires";
+    certificate.begin_login(tls);
+    CHECK_FALSE(certificate.end_login({}));
+    tls.certificate_pem = "renewed";
+    certificate.begin_login(tls);
+    CHECK(certificate.end_login({errc::connection_lost}));
+    CHECK(certificate.begin_login(tls).certificate_pem == "expires");
+    CHECK_FALSE(certificate.end_login({errc::client_certificate_refused}));
+    CHECK(certificate.outcome().code == errc::connection_lost);
 }
 
 TEST_SUITE_END();

@@ -66,6 +66,29 @@ TEST_CASE("std::exit writes the messages that linger") {
     CHECK(status_of(child) == 0);
 }
 
+TEST_CASE("std::exit writes the tasks behind a large one, before its round trip") {
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port()), no_deputy};
+        const auto tasks = blocking::work_queue::open(client, "q");
+        const auto large = tasks.start_submit(std::string(5'000, 'x'));
+        const auto last = tasks.start_submit("last");
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    const auto side = far.open_channel();
+    far.expect<spec::queue::declare>();
+    far.send(side, spec::queue::declare_ok{"q"});
+    far.expect<spec::channel::close>();
+    far.send(side, spec::channel::close_ok{});
+    played::accept_publisher(far);
+    CHECK(far.expect_message().body.size() == 5'000);
+    CHECK(far.expect_message().body == "last");
+    far.hang_up();
+    CHECK(status_of(child) == 0);
+}
+
 TEST_CASE("std::exit waits for a round trip behind the last acknowledgement") {
     server listener;
     const auto child = start_child([&] {

@@ -64,7 +64,7 @@ struct with_work_queue {
 
 /// A work queue whose broker the test plays.
 struct played_work_queue {
-    played_work_queue() {
+    explicit played_work_queue(const client_options& options = {}) : with{{}, options} {
         auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
         accept_check_and_publisher();
         tasks = opening.get();
@@ -482,6 +482,51 @@ TEST_CASE_FIXTURE(played_work_queue, "a task waits for its queue's leader, on ne
     }
     confirm();
     CHECK(task.get() == "m-1");
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "a large task without a confirm does not stop the next one") {
+    const auto small = tasks.start_submit("");
+    confirm();
+    const auto large = tasks.start_submit(std::string(5'000, 'x'));
+    const auto next = tasks.start_submit("next");
+    with.far.expect_message();
+    const auto last = with.far.expect_message();
+    CHECK(last.body == "next");
+    with.far.send(last.channel, basic::ack{3, true});
+    CHECK_NOTHROW(next.get());
+}
+
+TEST_CASE_FIXTURE(played_work_queue, "closing the client does not wait for a call's long timeout") {
+    auto opening =
+        aside([&] { return blocking::work_queue::open(*with.near, "q", {.timeout = 2s}); });
+    accept_check_and_publisher();
+    const auto brief = opening.get();
+    const auto task = brief.start_call("", {.id = "m-1", .timeout = 1h});
+    CHECK(says(thrown_by([&] { with.near->close(); }), "task 'm-1'"));
+}
+
+TEST_CASE("closing the client fails if the recovery gives up meanwhile") {
+    client_options options;
+    options.recovery.retry_refused_for = 0ms;
+    played_work_queue queue{options};
+    played& with = queue.with;
+    const auto call = queue.tasks.start_call("");
+    queue.accept_reply_queue(with.far.open_channel());
+    const auto channel = with.far.expect_message().channel;
+    const auto task = queue.tasks.start_submit("");
+    with.far.expect_message();
+    with.far.send(channel, basic::ack{1});
+    auto closing = aside([&] { with.near->close(); });
+    CHECK_THROWS(call.get()); // so the close has begun
+    with.far.reset();
+    with.far = with.listener.accept();
+    with.far.expect_header();
+    with.far.send_start();
+    with.far.expect<spec::connection::start_ok>();
+    with.far.send(0, spec::connection::close{403, "ACCESS_REFUSED - Login was refused", 0, 0});
+    with.far.expect<spec::connection::close_ok>();
+    with.far.hang_up();
+    CHECK(thrown_by([&] { closing.get(); }).code() == errc::login_refused);
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "closing the client reports a task that is not confirmed") {

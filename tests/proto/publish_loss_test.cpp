@@ -123,7 +123,7 @@ TEST_CASE("ascending sizes need few probes, and still meet a round limit alone")
 }
 
 TEST_CASE("a probe holds up other messages only for a while") {
-    publishing with;
+    publishing with{{.confirm_timeout = std::chrono::seconds{3}}};
     with.publish("probe", 5'000);
     with.now += std::chrono::seconds{1};
     with.publish("same size", 5'000);
@@ -138,6 +138,19 @@ TEST_CASE("a probe holds up other messages only for a while") {
         with.window.stop_probing();
     }
     CHECK(with.sent() == words{"same size"});
+}
+
+TEST_CASE("a queue that confirms nothing holds up a probe for five seconds") {
+    publishing with;
+    with.publish("unconfirmed");
+    with.publish("probe", 5'000);
+    with.publish("after");
+    CHECK(with.sent() == words{"unconfirmed"});
+    CHECK(with.window.deadline() == with.now + std::chrono::seconds{5});
+    with.window.on_deadline(with.window.deadline());
+    CHECK(with.sent() == words{"probe", "after"});
+    CHECK_FALSE(with.window.admits(6'000));
+    CHECK(with.ended().empty());
 }
 
 TEST_CASE("a repeat is reported, unless the broker has discarded the first copy") {

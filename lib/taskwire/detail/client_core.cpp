@@ -89,11 +89,12 @@ void client_core::on_action(const recovery_action::connect& action) {
     });
 }
 
-void client_core::on_attempted(const failure& what) {
-    if (certificate_.end_login(what.code) && !has_ended()) {
+void client_core::on_attempted(const failure& result) {
+    if (certificate_.end_login(result) && !has_ended()) {
         log(*queue_, log_level::warning, "trying the previous client certificate");
         return on_action(recovery_action::connect{endpoint_});
     }
+    const failure what = certificate_.outcome();
     if (!what || what.code == errc::login_refused)
         secret_.end_login(!what);
     if (what) {
@@ -187,6 +188,8 @@ void client_core::on_action(const recovery_action::give_up& action) {
     timer_.cancel();
     const failure why{reason_->code ? reason_->code : make_error_code(errc::connection_closed),
                       reason_};
+    if (closing_ && !close_delays_.empty() && reason_->code && !unfinished_)
+        unfinished_ = why;
     spare_ = nullptr;
     getters_.clear();
     if (session_)
@@ -294,7 +297,10 @@ void client_core::wait_closed(operation_id operation, close_callback done) {
 void client_core::wait_written(close_callback done) {
     if (!session_)
         return done({});
-    session_->wait_processed(std::move(done));
+    session_->prepare_last_write();
+    // Behind the handlers by which work queues publish the tasks that this has released.
+    queue_->push(
+        [of = session_, done = std::move(done)]() mutable { of->wait_processed(std::move(done)); });
 }
 
 void client_core::cancel(operation_id operation) {

@@ -114,7 +114,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void on_action(const proto::recovery_action::give_up& action);
     void tell_recovered(bool was_open);
     void wake_at(time_point when);
-    void on_attempted(const failure& what);
+    void on_attempted(const failure& result);
     void on_lost(const failure& what);
     bool has_ended() const { return state_ == state::ended; }
     failure not_connected() const;

@@ -30,7 +30,9 @@ const tls_options& login_certificate::begin_login(const tls_options& configured)
     return tried_;
 }
 
-bool login_certificate::end_login(std::error_code fault) {
+bool login_certificate::end_login(const failure& fault) {
+    if (!falls_back_ || fault.code != errc::client_certificate_refused)
+        outcome_ = fault;
     if (!fault)
         accepted_ = tried_;
     const bool has_changed = accepted_ && (accepted_->certificate_pem != tried_.certificate_pem ||

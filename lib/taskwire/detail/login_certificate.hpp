@@ -1,8 +1,8 @@
 #pragma once
 
 #include <optional>
-#include <system_error>
 
+#include <taskwire/failure.hpp>
 #include <taskwire/tls_options.hpp>
 
 namespace taskwire::detail {
@@ -14,11 +14,14 @@ class login_certificate {
     /// Returns the options with that pair in memory.
     const tls_options& begin_login(const tls_options& configured);
     /// Returns true if the attempt should be repeated at once, with the earlier pair.
-    bool end_login(std::error_code fault);
+    bool end_login(const failure& fault);
+    /// Of the last attempt. The earlier pair may have expired, so its refusal does not count.
+    const failure& outcome() const { return outcome_; }
 
   private:
     tls_options tried_;
     std::optional<tls_options> accepted_;
+    failure outcome_;
     bool falls_back_ = false;
 };
 

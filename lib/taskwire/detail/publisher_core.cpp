@@ -82,7 +82,7 @@ TASKWIRE_INLINE void publisher_core::send_once(const proto::message_head& head, 
         return refuse(done, refused(sent.error));
     const auto which = window_.add_sent({size, is_immediate}, sent.sequence, coarse_now());
     enter(which, operation).done = std::move(done);
-    if (!timer_armed_)
+    if (!timer_armed_ || window_.is_probing())
         arm_timer();
 }
 
@@ -147,6 +147,8 @@ void publisher_core::send(proto::ticket which) {
 void publisher_core::send_waiting() {
     for (auto next = window_.next_to_send(); next && is_writable(); next = window_.next_to_send())
         send(*next);
+    if (window_.is_probing())
+        arm_timer();
     wake();
     close_if_drained();
 }
@@ -213,6 +215,8 @@ void publisher_core::stop_probing() {
     window_.stop_probing();
     if (window_.next_to_send())
         send_waiting();
+    else
+        wake();
 }
 
 void publisher_core::abandon() {
@@ -354,20 +358,19 @@ void publisher_core::end(failure why) {
 
 /// One timer for all messages.
 void publisher_core::arm_timer() {
-    if (timer_armed_ || ended_)
+    if ((timer_armed_ && !window_.is_probing()) ||
+        ended_) // only a probe moves the deadline forward
         return;
     const auto next = window_.deadline();
-    if (next == never)
+    if (next == never || (timer_armed_ && timer_.expiry() <= next))
         return;
     timer_armed_ = true;
     timer_.expires_at(next);
     timer_.async_wait([weak = weak_from_this()](std::error_code fault) {
         const auto self = weak.lock();
-        if (!self)
+        if (!self || fault || self->ended_)
             return;
         self->timer_armed_ = false;
-        if (fault || self->ended_)
-            return;
         self->expire();
         self->arm_timer();
     });

@@ -314,12 +314,16 @@ void session::close(operation_id operation, close_callback done) {
         complete_later(opened_, {reason_->code, reason_});
         finish();
     } else if (state_ == state::running) {
-        for (const auto& each : channels_)
-            if (each)
-                each->on_last_write();
+        prepare_last_write();
         machine_.close(now());
         after_command();
     }
+}
+
+void session::prepare_last_write() {
+    for (const auto& each : channels_)
+        if (each)
+            each->on_last_write();
 }
 
 void session::wait_closed(operation_id operation, close_callback done) {
@@ -353,7 +357,6 @@ void session::wait_processed(close_callback done) {
     for (const auto& channel : std::vector(channels_)) {
         if (!channel)
             continue;
-        channel->on_last_write();
         ++pending->left;
         channel->request(proto::encode_method(round_trip), 0,
                          [channel, count](const failure& what, const proto::event::reply*) {

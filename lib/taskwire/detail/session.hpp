@@ -64,6 +64,8 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void wait_closed(operation_id operation, close_callback done);
     /// Calls back when the socket has taken all queued output, or is closed.
     void wait_written(close_callback done);
+    /// Releases the messages that wait because of their size.
+    void prepare_last_write();
     /// Calls back when the broker has also processed that output, on all channels.
     void wait_processed(close_callback done);
 

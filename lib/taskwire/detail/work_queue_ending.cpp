@@ -1,6 +1,8 @@
 // The part of work_queue_core that ends operations: by a result, a timeout, cancelling or closing.
 #include <taskwire/detail/work_queue_core.hpp>
 
+#include <algorithm>
+
 #include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
@@ -137,6 +139,12 @@ void work_queue_core::on_client_closing(const failure& /*cancelled*/) {
         return task.request.blocks_thread && task.publishing == 0;
     });
     detach_calls();
+    // The timeout of a call is meant for its run, and can be hours.
+    const time_point end = deadline_after(std::min(options_.timeout, work_queue_options{}.timeout));
+    for (auto each = tasks_.begin(); each != tasks_.end(); ++each)
+        if (each->second.is_detached && each->second.deadline > end)
+            tasks_.postpone(each, end);
+    tasks_.watch_deadlines(*this, &work_queue_core::expire);
     close_when_idle(0, [](const failure&) {});
 }
 

@@ -4,6 +4,7 @@
 #include <bit>
 #include <cassert>
 #include <charconv>
+#include <chrono>
 #include <limits>
 #include <string_view>
 #include <utility>
@@ -200,6 +201,14 @@ void publish_window::accept_probe() {
     safe_size_ = ++probe_count_ > exact_count_max ? next_round_size(size) : size;
 }
 
+/// A queue that confirms nothing must not hold up the messages for other queues.
+time_point publish_window::probe_deadline() const {
+    constexpr std::chrono::seconds wait_max{5};
+    if (!is_probing())
+        return never;
+    return messages_[sent_.front()->value].deadline - options_.confirm_timeout + wait_max;
+}
+
 void publish_window::stop_probing() {
     probe_ = 0;
     safe_size_ = std::numeric_limits<std::size_t>::max();
@@ -373,6 +382,12 @@ void publish_window::on_deadline(time_point now) {
     }
     while (waiting_.count != 0 && messages_[waiting_.first].deadline <= own)
         cancel(waiting_.first);
+    if (probe_deadline() <= own) { // larger sizes than these are still probed
+        if (probe_ != 0)
+            accept_probe();
+        for (auto each = waiting_.first; each != none; each = messages_[each].next)
+            safe_size_ = std::max(safe_size_, messages_[each].is.size);
+    }
 }
 
 /// The first of each kind is enough: deadlines ascend, since every message has the same timeout.
@@ -383,6 +398,7 @@ time_point publish_window::deadline() const {
     auto first = next == nullptr ? never : messages_[next->value].deadline;
     if (waiting_.count != 0)
         first = std::min(first, messages_[waiting_.first].deadline);
+    first = std::min(first, probe_deadline());
     return first == never ? never : first + paused_;
 }
 

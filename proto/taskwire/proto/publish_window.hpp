@@ -120,7 +120,7 @@ class publish_window {
     void cancel(ticket which);
     /// There will be no further channel.
     void end();
-    /// The connection is about to close: messages no longer wait because of their size.
+    /// On this connection, messages no longer wait because of their size.
     void stop_probing();
 
     // out
@@ -137,6 +137,11 @@ class publish_window {
     // ask
     /// May a message of that size be sent at once, if the channel accepts it?
     bool admits(std::size_t size) const { return waiting_.count == 0 && has_room(size); }
+    /// Is a probe in flight, or waiting for the confirms before it?
+    bool is_probing() const {
+        return probe_ != 0 || (waiting_.count != 0 && !sent_.empty() &&
+                               messages_[waiting_.first].is.size > safe_size_);
+    }
     /// May another message wait?
     bool may_wait(std::size_t size) const;
     /// May a message be forgotten as soon as it is sent?
@@ -202,6 +207,7 @@ class publish_window {
     }
     bool waits_for_probe(std::size_t size) const { return probe_ != 0 || size > safe_size_; }
     void accept_probe();
+    time_point probe_deadline() const;
     void append(list& to, ticket which);
     void remove(list& from, ticket which);
     void free(ticket which);
