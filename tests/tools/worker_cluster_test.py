@@ -25,10 +25,13 @@ class HomeCase(OwnBrokerCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        for name in ("second", "home"):
-            cls.home = Broker(worker_support.BROKER_SH, f"{cls.node.folder}-{name}", cls.node,
-                              erl=cls.erl)
-            cls.addClassCleanup(cls.home.do, "stop")
+        cls.second, cls.home = cls.join("second"), cls.join("home")
+
+    @classmethod
+    def join(cls, name):
+        node = Broker(worker_support.BROKER_SH, f"{cls.node.folder}-{name}", cls.node, erl=cls.erl)
+        cls.addClassCleanup(node.do, "stop")
+        return node
 
     def setUp(self):
         super().setUp()
@@ -180,6 +183,31 @@ class NodeDown(HomeCase):
         self.says_it_waits(process)
         _, err = self.finish(process, expect=69)
         self.assertIn(f"the node of queue '{self.queue}' is down", err)
+
+    def test_a_result_that_met_an_election_reaches_the_new_leader(self):
+        if self.version >= (4, 0):
+            self.skipTest("a lone node cannot change its metadata")
+        first, then, gate = self.queue + "-first", self.queue + "-then", Gate(self.folder.name)
+        self.channel.queue_declare(first, durable=True)
+        with pika.BlockingConnection(pika.URLParameters(self.home.url)) as there:
+            there.channel().queue_declare(then, durable=True, arguments={"x-queue-type": "quorum"})
+        self.channel.basic_publish("", first, b"task")
+        worker = self.start("-j", "2", "--reply", "--then", then, first, "--shell",
+                            f"if grep task; then {gate.shell()}; fi", bufsize=0)
+        gate.await_begun()
+        self.addCleanup(self.home.do, "resume")
+        self.second.do("stop")
+        self.home.do("kill")
+        try:
+            gate.let_go()
+            self.hear(worker, "may be full")
+        finally:
+            self.second.do("resume")
+
+        def has_arrived():  # the replies keep the worker's connection in use
+            self.channel.basic_publish("", first, b"", pika.BasicProperties(reply_to=first + "-nobody"))
+            return self.count(then) == 1
+        until(has_arrived, "the result")
 
     def refused_while_it_runs(self, *arguments):
         """A producer whose second and third task meet a node that is down."""

@@ -10,6 +10,11 @@ namespace taskwire::tools {
 
 namespace {
 
+/// A channel that has met a queue without a leader nacks its messages until the old leader's node
+/// is back. A full queue nacks too, so a channel is replaced only at this age.
+/// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
+constexpr std::chrono::seconds nacking_channel_age_max{5};
+
 spec::basic::publish to_queue(std::string_view name) {
     return {.routing_key = name, .mandatory = true};
 }
@@ -46,6 +51,7 @@ asio::awaitable<void> control_channel::open() {
                 !pool_.is_sharing(use_))
                 spare = co_await connection->open_channel();
             publisher_ = co_await connection->open_publisher();
+            replaceable_at_ = std::chrono::steady_clock::now() + nacking_channel_age_max;
             lacks_channel_ = false;
             co_return;
         } catch (const error& fault) {
@@ -92,7 +98,11 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
                                (outcome.what() == publish_outcome::kind::refused && fault &&
                                 fault != errc::header_exceeds_frame_max);
-    if (may_be_closed && used == generation_)
+    // The next channel opens only after the last confirm, which must not hold up other queues.
+    const bool may_be_stuck =
+        !awaits_confirm() && outcome.what() == publish_outcome::kind::nacked &&
+        std::chrono::steady_clock::now() > replaceable_at_ && !pool_.is_short_of_channels();
+    if ((may_be_closed || may_be_stuck) && used == generation_)
         publisher_ = {};
     co_return outcome;
 }
@@ -106,6 +116,7 @@ asio::awaitable<void> control_channel::ready() {
 void control_channel::publish(std::string_view queue, const spec::basic::properties& properties,
                               std::string_view body,
                               std::function<void(const publish_outcome&)> done) {
+    replaceable_at_ = std::chrono::steady_clock::time_point::max(); // drain() needs this channel
     publisher_.publish(to_queue(queue), properties, body, std::move(done));
 }
 

@@ -5,6 +5,7 @@
 #include <io/wake_up.hpp>
 #include <task_format/message_copy.hpp>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -95,6 +96,7 @@ class control_channel {
     std::weak_ptr<pooled_connection> connection_; // of that channel
     std::uint64_t generation_ = 0;                // the same
     queue_reclaimer reclaim_;
+    std::chrono::steady_clock::time_point replaceable_at_; // from then on, a nack ends the channel
 
     async_mutex turns_;
     wake_up confirmed_;
