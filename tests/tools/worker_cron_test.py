@@ -180,6 +180,8 @@ class Schedule(AdminCase):
         check = re.search("^ExecReload=(.*)", UNIT.read_text(), re.M)[1].replace("/etc/taskwire", self.folder.name)
         shell = {"shell": True, "capture_output": True, "env": {"PATH": os.path.dirname(self.program("")[0])}}
         self.assertEqual(subprocess.run(check, **shell).returncode, 0)
+        self.file.unlink()  # as if a drop-in named another file
+        self.assertEqual(subprocess.run(check, **shell).returncode, 0)
         self.file.write_text(f"\n0 24 * * * {self.queue}")
         self.assertEqual(subprocess.run(check, **shell).returncode, 64)
         scheduler.send_signal(signal.SIGHUP)
