@@ -60,7 +60,7 @@ class SeededCase(AdminCase):
 
     def own_queue(self, suffix):
         name = self.queue + suffix
-        for part in ("", ".failed", ".retry.100", ".retry.1000"):
+        for part in ("", ".failed", ".retry.100", ".retry.1000", ".retry.3000"):
             self.addCleanup(self.channel.queue_delete, name + part)
         return name
 
@@ -167,7 +167,7 @@ class Cancelling(SeededCase):
                  ("--batch", "3", "--batch-wait", "50ms", self.queue, *plain),
                  ("--stay-open", "--prefetch", "4", self.queue, *handler)]
         is_old = self.has_old_worker and not self.workers
-        self.workers.append(self.start("-v", "--retry", "1s", *kinds[kind], cwd=self.folder.name,
+        self.workers.append(self.start("-v", "--retry", "3s", *kinds[kind], cwd=self.folder.name,
                                        executable=OLD_WORKER if is_old else None))
 
     def runs(self):
@@ -182,8 +182,9 @@ class Cancelling(SeededCase):
     def feed(self):
         endings = self.chance.choices(["good", "flaky", "slow"], [10, 2, 2], k=50)
         tasks = [f"{self.chance.choice(['keep', 'keep', 'drop'])}-{each}-{at}" for at, each in enumerate(endings)]
+        tasks[:2] = "drop-flaky-0", "keep-flaky-1"
         lines = [{"id": each, "body": each} for each in tasks]
-        for each in self.chance.sample(lines, 12):
+        for each in self.chance.sample(lines[2:], 12):
             each["delay"] = f"{self.chance.randrange(500, 3000)}ms"
         self.taskwire("producer", "--jsonl", "--create", self.queue, input="\n".join(map(json.dumps, lines)))
         return tasks
@@ -202,7 +203,8 @@ class Cancelling(SeededCase):
         self.other = self.own_queue("-other")
         self.produce(*self.type)
         # A queue that the producer is just creating can nack a worker's copy.
-        self.channel.queue_declare(self.rung(1000), durable=True, arguments=self.rung_arguments(1000))
+        for each in (1000, 3000):
+            self.channel.queue_declare(self.rung(each), durable=True, arguments=self.rung_arguments(each))
         self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
         kinds = self.chance.sample(range(5), 3)
         self.hire(kinds[0])
@@ -212,6 +214,7 @@ class Cancelling(SeededCase):
         tasks = self.feed()
         selected = {each for each in tasks if "drop" in each}
         selection = self.chance.choice([sorted(selected), ["--match", "^drop"]])
+        worker_support.until(lambda: pathlib.Path(self.folder.name, tasks[0]).exists(), "a failed attempt")
         time.sleep(self.chance.uniform(0, 0.4))
         lock = self.enterContext(self.ledger.open())
         fcntl.flock(lock, fcntl.LOCK_EX)  # or the workers would empty the queue before the pass starts
@@ -234,7 +237,7 @@ class Cancelling(SeededCase):
         else:
             self.assertEqual(command.returncode, int(set(reported) != selected), err)
         self.assertEqual("did not take part" in err, bool(self.has_old_worker), err)
-        self.operate("wait", *WITHIN, "--retry", "1s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
+        self.operate("wait", *WITHIN, "--retry", "3s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
         failed = [json.loads(each) for each in self.operate("failed", self.queue, "ls", "--json").splitlines()]
         self.assertLessEqual({each["error"] for each in failed}, {"cancelled"})
         cancelled = [each["id"] for each in failed]
