@@ -31,6 +31,7 @@ Tests that need a broker start a private RabbitMQ; one that is already running i
                 fuzzing, linters and benchmark guards
   --extra       only the extra tier
   --group NAME  only this group of the extra tier; can be repeated. tests/README.md describes them.
+  --list-groups print the names of the groups, and exit
   --rotation N  only the groups that CI runs after the default: ${constant_groups[*]}, and for N modulo ${#rotation[@]}:
 $(for turn in "${!rotation[@]}"; do printf '%18s  %s\n' "$turn" "${rotation[turn]}"; done)
 
@@ -81,6 +82,7 @@ parse_options() {
         --rerun-failed) reruns_failed=yes ;;
         --asan | --tsan) sanitizer=${1#--} ;;
         --long) export TASKWIRE_TEST_LONG=1 ;;
+        --list-groups) printf '%s\n' "${all_groups[@]}" && exit ;;
         -h | --help) usage && exit ;;
         *) ctest_options+=("$1") ;;
         esac
