@@ -9,6 +9,7 @@ import pty
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import time
 
@@ -128,6 +129,14 @@ class InQueues(CancelCase):
 
 
 class InWorkers(CancelCase):
+    def test_an_unusable_api_cancels_nothing(self):
+        self.put("a")
+        self.start_blocked()
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            self.cancel("a", "--api-url", f"http://127.0.0.1:{closed.getsockname()[1]}", expect=69)
+        self.assertIn("1 running", self.cancel("a"))
+
     def test_each_state_is_reported_and_a_retry_undoes_it(self):
         self.put("a", "b", "c", "d", "e", "f")
         gate = self.start_blocked("--stay-open", "--prefetch", "2", "--failed-queue", "drop")

@@ -276,6 +276,27 @@ class Wait(AdminCase):
         self.start("--retry", "none", self.queue, "false")
         self.assertIn("1 failed task", self.taskwire("wait", self.queue, expect=1)[1])
 
+    @needs_terminal
+    def test_it_finds_a_retry_queue_that_an_unseen_worker_creates_later(self):
+        def wait_in(delay_ms):
+            self.channel.queue_declare(self.rung(delay_ms), durable=True)
+            self.channel.basic_publish("", self.rung(delay_ms), b"task")
+
+        self.rungs_ms = (30_000, 300_000)
+        self.produce()
+        self.channel.confirm_delivery()
+        wait_in(30_000)
+        screen, stderr = pty.openpty()
+        self.addCleanup(os.close, screen)
+        waiting = self.start_waiting(stderr=stderr, env=os.environ | {"TERM": "xterm"})
+        os.close(stderr)
+        until(lambda: b"1 waiting" in os.read(screen, 4096), "the first retry")
+        wait_in(300_000)
+        wait_in(300_000)
+        self.channel.queue_purge(self.rung(30_000))
+        until(lambda: b"2 waiting" in os.read(screen, 4096), "the later retries")
+        self.assertIsNone(waiting.poll())
+
     def test_a_long_task_keeps_it_waiting_beyond_its_lease(self):
         gate = self.gate()
         self.produce("task")

@@ -53,6 +53,8 @@ class canceller {
             }
         }
         co_await session_.pool().open_main();
+        if (reader_.api() != nullptr) // a wrong URL must fail before any task is cancelled
+            co_await reader_.api()->queues(queue_);
         if (!options_.is_dry_run)
             session_.start_change(
                 "some tasks may be cancelled; run the command again for the rest");
@@ -169,7 +171,8 @@ class canceller {
 
     /// After a problem the pass goes on, because that keeps the order of the queue.
     asio::awaitable<void> visit(browse::read_task task) {
-        const bool is_selected = !problem_ && options_.selection.matches(task.message);
+        const bool is_selected =
+            signal_ == 0 && !problem_ && options_.selection.matches(task.message);
         if (is_selected && !options_.is_dry_run) {
             const auto selected = std::make_shared<browse::read_task>(std::move(task));
             co_await move_to_failed_queue(selected);

@@ -14,7 +14,6 @@
 
 #include <fmt/format.h>
 
-#include <deque>
 #include <memory>
 
 namespace taskwire::tools::admin {
@@ -98,7 +97,6 @@ class mover {
     }
 
   private:
-    browse::queue_pass& pass() { return passes_.back(); }
     bool wants_more() const { return !problem_ && search_.found_count() != options_.count; }
 
     asio::awaitable<int> read_sources(client source) {
@@ -117,13 +115,13 @@ class mover {
         }
         const pass_planner planner = std::bind_front(&mover::adapt, this);
         for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
-            passes_.emplace_back(session_.pool(), session_.log());
+            pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
             const browse::pass_plan plan = make_plan(*queue);
-            const int exit_status = co_await pass_over(session_, source, pass(), plan, planner);
+            const int exit_status = co_await pass_over(session_, source, *pass_, plan, planner);
             if (exit_status != 0)
                 co_return exit_status;
             if (options_.is_search() && wants_more() &&
-                !check_search_is_complete(session_.log(), pass(), *queue))
+                !check_search_is_complete(session_.log(), *pass_, *queue))
                 co_return to_int(exit_code::temporary);
         }
         co_return 0;
@@ -141,7 +139,7 @@ class mover {
                             "broker a selection would alter its other messages",
                             source.name),
                 "move all of them, or the first ones with --limit", exit_code::configuration};
-        plan_search(pass(), plan);
+        plan_search(*pass_, plan);
         return std::nullopt;
     }
 
@@ -162,7 +160,7 @@ class mover {
     asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
         if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task->message)) ||
             !search_.check(task->message)) {
-            pass().keep(std::move(*task));
+            pass_->keep(std::move(*task));
             co_return;
         }
         std::optional<advice> obstacle;
@@ -178,7 +176,7 @@ class mover {
         }
         if (obstacle) {
             stop(*obstacle);
-            pass().keep(std::move(*task));
+            pass_->keep(std::move(*task));
             co_return;
         }
         if (--room_ == 0)
@@ -223,7 +221,7 @@ class mover {
             confirmed_.push_back(std::move(task));
             return;
         }
-        pass().keep(std::move(task));
+        pass_->keep(std::move(task));
         if (outcome.code() == reply_code::access_refused)
             stop(advise(outcome.code(), outcome.text(), target_.context()));
         else if (outcome.what() == publish_outcome::kind::unknown)
@@ -253,14 +251,14 @@ class mover {
             moved_count_ += confirmed_.size();
         for (browse::read_task& each : std::exchange(confirmed_, {}))
             if (problem)
-                pass().keep(std::move(each));
+                pass_->keep(std::move(each));
             else
-                pass().reader().acknowledge(each.where, [](settle_result) {});
+                pass_->reader().acknowledge(each.where, [](settle_result) {});
     }
 
     void stop(const advice& why) {
         if (!options_.is_search()) // which must copy the rest too, to keep their order
-            pass().reader().stop();
+            pass_->reader().stop();
         if (!problem_)
             problem_ = why;
     }
@@ -299,7 +297,7 @@ class mover {
     const move_options& options_;
     std::string from_;
     move_target& target_;
-    std::deque<browse::queue_pass> passes_; // one for each queue that is read
+    std::unique_ptr<browse::queue_pass> pass_;
     task_search search_;
     status::status_reader reader_;
     std::uint32_t room_ = 0;                   // in the current group

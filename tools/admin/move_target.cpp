@@ -6,7 +6,6 @@
 #include <browse/queue_pass.hpp>
 #include <status/status_text.hpp>
 
-#include <asio/detached.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>

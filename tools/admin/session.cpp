@@ -141,11 +141,6 @@ void session::report_unchecked(const std::vector<status::queue_status>& queues) 
         log().info(text);
 }
 
-advice missing_queue(const std::string& queue) {
-    return {fmt::format("queue '{}' does not exist", queue),
-            "check the name, and the vhost in the URL", exit_code::configuration};
-}
-
 bool print(std::string_view text) {
     if (write_all(STDOUT_FILENO, text))
         return true;

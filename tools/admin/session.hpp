@@ -73,8 +73,6 @@ class session {
     std::string doubt_;
 };
 
-advice missing_queue(const std::string& queue);
-
 /// Writes to stdout. Returns false if its reader has gone. *Errors*: throws std::system_error.
 bool print(std::string_view text);
 

@@ -113,7 +113,7 @@ asio::awaitable<std::optional<advice>> examine_source(client on, control_channel
                          "stop its consumers first", exit_code::temporary};
     const table server = co_await on.server_properties();
     const broker_version version = version_of(server);
-    source.is_classic = kind == queue_kind::classic || (traits.is_complete && !traits.is_quorum);
+    source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
     source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
     const std::string failed = failed_queue_named_in(found.arguments, queue);
     source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);

@@ -348,6 +348,11 @@ advice advise(const close_reason& why, const advice_context& context) {
     return advise(why.code, why.text, context);
 }
 
+advice missing_queue(const std::string& queue) {
+    return {fmt::format("queue '{}' does not exist", queue),
+            "check the name, and the vhost in the URL", exit_code::configuration};
+}
+
 std::string describe_blocked(bool blocked, std::string_view reason) {
     if (!blocked)
         return "the broker accepts messages again";

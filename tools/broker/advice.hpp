@@ -34,6 +34,7 @@ struct advice {
 advice advise(std::error_code code, std::string_view text, const advice_context& context);
 advice advise(const error& fault, const advice_context& context);
 advice advise(const close_reason& why, const advice_context& context);
+advice missing_queue(const std::string& queue);
 
 /// `broker paused publishers: low on memory; waiting`, or that publishing goes on.
 std::string describe_blocked(bool blocked, std::string_view reason);

@@ -178,8 +178,7 @@ asio::awaitable<void> inspection::explain_missing_queue() {
         co_return;
     }
     const std::string& name = has_worked ? options_.failed_queue : options_.queue;
-    fail({fmt::format("queue '{}' does not exist", name),
-          "check the name, and the vhost in the URL", exit_code::configuration});
+    fail(missing_queue(name));
 }
 
 /// Asks before all tasks are deleted.

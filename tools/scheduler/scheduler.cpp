@@ -125,7 +125,6 @@ void scheduler::open_queue(std::size_t queue, const queue_traits& traits, time_p
     now_ = now;
     queues_[queue].access = choose_access(options_, queue, traits);
     is_prefetch_divided_ |= std::holds_alternative<standing_consumers>(queues_[queue].access);
-    queues_[queue].is_quorum = traits.is_quorum;
     consumers_.set_access(queue, queues_[queue].access);
     poller_.set_access(queue, queues_[queue].access, traits, now);
     update();

@@ -133,7 +133,6 @@ class scheduler {
     bool is_stuck() const;
     bool is_paused(std::size_t queue) const { return queues_[queue].is_paused; }
     bool is_any_paused() const;
-    bool is_quorum(std::size_t queue) const { return queues_[queue].is_quorum; }
     bool is_breaker_open(std::size_t queue) const { return queues_[queue].failures.is_open(); }
     bool is_any_breaker_open() const;
     bool is_count_reached() const { return task_limit() == 0; }
@@ -167,7 +166,6 @@ class scheduler {
         queue_access access = {};
         std::deque<delivery_number> waiting = {};
         std::size_t delayed_count = 0; // including those that are being postponed
-        bool is_quorum = false;
         bool is_paused = false;
         bool awaits_pause_check = false;
         redelivery_search search = {};

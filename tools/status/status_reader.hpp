@@ -73,6 +73,7 @@ class status_reader {
         std::uint64_t retried = 0;
         std::uint64_t failed = 0;
         bool has_guessed = false;
+        bool is_first_guess = true;
     };
 
     asio::awaitable<void> update_listing();

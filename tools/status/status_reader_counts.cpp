@@ -4,10 +4,9 @@
 #include <broker/related_queues.hpp>
 #include <task_format/format.hpp>
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace taskwire::tools::status {
 
@@ -41,8 +40,7 @@ asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor h
             of.problem = {none->why, {}, exit_code::unavailable};
         } else {
             of.state = queue_state::missing;
-            of.problem = {fmt::format("queue '{}' does not exist", of.queue),
-                          "check the name, and the vhost in the URL", exit_code::configuration};
+            of.problem = missing_queue(of.queue);
         }
     } catch (const error& fault) {
         const bool is_refused = fault.code() == reply_code::access_refused;
@@ -87,7 +85,8 @@ asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor h
     for (const auto& each : of.retry_queues)
         known.timer_queues.insert(each.first);
     if (guesses && of.waiting) {
-        known.has_guessed = true;
+        // Only an exhaustive read asks again for the queues that the first guess has not found.
+        known.has_guessed = std::exchange(known.is_first_guess, false) || how == rigor::exhaustive;
         known.names = std::max(known.names, name_source::round_delays);
     }
     if (of.workers.empty() && (of.ready > 0U || of.waiting > 0U))

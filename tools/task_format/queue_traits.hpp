@@ -11,6 +11,8 @@ struct queue_traits {
     /// False if the queue may have further properties, which could not be read.
     bool is_complete = true;
 
+    bool may_be_quorum() const { return is_quorum || !is_complete; }
+
     friend bool operator==(const queue_traits&, const queue_traits&) = default;
 };
 

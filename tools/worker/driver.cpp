@@ -212,7 +212,7 @@ std::size_t driver::consumer_count(std::size_t queue) const {
 }
 
 std::size_t driver::lingering_consumer_count(std::size_t queue) const {
-    const bool may_be_quorum = scheduler_.is_quorum(queue) || !queues_[queue].traits.is_complete;
+    const bool may_be_quorum = queues_[queue].traits.may_be_quorum();
     std::set<std::size_t> cancelled;
     std::size_t fetched_count = 0;
     for (const auto& [number, each] : scheduler_.held_tasks()) {

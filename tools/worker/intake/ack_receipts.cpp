@@ -28,9 +28,8 @@ void ack_receipts::on_settled(const scheduling::origin& from, const consumer& so
     if (requeues || used.may_hold_back) // a channel that closes requeues, too
         return;
     const queue_traits& traits = queues_[from.queue].traits;
-    used.may_hold_back =
-        (traits.is_quorum || !traits.is_complete) &&
-        used.count - used.barrier_count > proto::pending_settlements::forwarded_max;
+    used.may_hold_back = traits.may_be_quorum() && used.count - used.barrier_count >
+                                                       proto::pending_settlements::forwarded_max;
     if (used.may_hold_back || tasks_.is_draining())
         used.source = source;
     ask_early(on.epoch);

@@ -58,7 +58,7 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
 asio::awaitable<bool> fetcher::prepare_consumer() {
     const queue_traits& traits = queue_.traits;
     std::optional<queue_counts> counts;
-    if ((traits.is_quorum || !traits.is_complete) && !traits.has_single_active_consumer)
+    if (traits.may_be_quorum() && !traits.has_single_active_consumer)
         counts = co_await poll();
     channel_ = {};
     try {

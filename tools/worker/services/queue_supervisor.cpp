@@ -74,7 +74,7 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
         // A classic queue would refuse the consumer's timeout, and does not need it.
         of.keeps_timeout =
             (!of.traits.is_complete || !found.obstacle.empty()) && over_.may_overflow();
-        if (of.keeps_timeout || (of.traits.is_complete && !of.traits.is_quorum))
+        if (of.keeps_timeout || !of.traits.may_be_quorum())
             of.consumer_arguments = {};
         state.trait_obstacle = found.obstacle;
         state.is_set_up = true;
