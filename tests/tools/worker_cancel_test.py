@@ -103,6 +103,22 @@ class InQueues(CancelCase):
         self.assertIn("did not accept", self.cancel("b", "--failed-queue", full, expect=75))
         self.assertEqual(self.bodies(), ["a", "b", "c"])
 
+    def test_a_queue_of_another_application_stays_foreign(self):
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "classic"})
+        self.publish(b"a", message_id="a")
+        self.publish(b"b")
+        self.until_count(2)
+        self.assertIn("--failed-queue", self.cancel("a", expect=78))
+        self.addCleanup(self.channel.queue_delete, self.queue + "-removed")
+        self.cancel("a", "--failed-queue", self.queue + "-removed")
+        self.assertIn("another application", self.taskwire("peek", self.queue)[1])
+
+    def test_it_warns_of_a_task_that_may_be_running_unseen(self):
+        self.put("a")
+        self.channel.basic_nack(self.channel.basic_get(self.queue)[0].delivery_tag)
+        self.until_count(1)
+        self.assertIn("may still be running", self.cancel("a"))
+
     def test_a_filter_needs_a_confirmation(self):
         self.put("a")
         self.assertIn("give the ids", self.cancel("-y", expect=64))

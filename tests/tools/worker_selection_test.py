@@ -3,6 +3,7 @@
 
 Usage: worker_selection_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import itertools
 import json
 import os
 import subprocess
@@ -10,6 +11,8 @@ import time
 
 import worker_support
 from admin_support import AdminCase
+from method_proxy import MethodProxy
+from scripted_broker import PUBLISH
 from worker_support import until
 
 
@@ -70,6 +73,21 @@ class PeekOrder(SelectionCase):
         peek.terminate()
         self.assertEqual(json.loads(peek.communicate(timeout=worker_support.PATIENCE_S)[0])["body"], "0")
         self.until_count(9_000)
+
+    def test_a_lost_connection_is_reported_with_its_duplicates(self):
+        self.produce("--queue-type", "classic", *numbers(300))
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        publishes = itertools.count()
+        proxy.refuses = lambda which, _frame: which == PUBLISH and next(publishes) == 50
+        self.broker = proxy.url
+        self.assertIn("may be there twice", self.taskwire("peek", "-n", "1", self.queue, expect=75)[1])
+        self.assertEqual(set(self.bodies()), set(numbers(300)))
+
+    def test_a_quick_peek_touches_only_what_it_shows(self):
+        self.produce("--queue-type", "classic", *"abc")
+        self.assertEqual(self.peek("--quick", "-n", "1"), ["a"])
+        self.assertEqual(self.bodies(), list("bca"))
 
     def test_a_queue_with_another_failed_queue_is_ours(self):
         self.addCleanup(self.channel.queue_delete, self.queue + "-dead")

@@ -163,6 +163,13 @@ class canceller {
                                 "this broker a search would alter its other messages",
                                 queue_),
                     "--copy allows that; see taskwire peek --help", exit_code::configuration};
+            if (!options_.is_dry_run && failed_queue_ == failed_queue_of(queue_))
+                return advice{
+                    fmt::format("'{}' was not read: it may belong to another application, and '{}' "
+                                "would mark it as a queue of tasks",
+                                queue_, failed_queue_),
+                    "give another name with --failed-queue, or --copy if taskwire workers serve it",
+                    exit_code::configuration};
             plan.keeping.copy = nullptr;
         }
         plan_search(*pass_, plan);
@@ -233,6 +240,10 @@ class canceller {
         co_await pass_->copies().drain();
         for (const browse::read_task& each : tasks) {
             record(each.message);
+            if (each.message.redelivered() && source_ == queue_)
+                session_.log().warning_once(
+                    "a cancelled task had been delivered before; if its worker has just lost the "
+                    "connection, its command may still be running");
             pass_->reader().acknowledge(each.where, [this](settle_result result) {
                 if (result != settle_result::sent)
                     problem_ = {"the broker has taken cancelled tasks back, so they may still run",

@@ -68,7 +68,9 @@ class mover {
                                   from_);
         } catch (const error& fault) {
             advice problem = advise(fault, target_.context());
-            if (is_missing(fault))
+            if (is_missing(fault) && options_.takes_retries && from_ == target_.name())
+                problem = missing_queue(from_);
+            else if (is_missing(fault))
                 problem.remedy = "check the name, or add --create";
             problem_ = problem;
         }
@@ -118,6 +120,9 @@ class mover {
             pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
             const browse::pass_plan plan = make_plan(*queue);
             const int exit_status = co_await pass_over(session_, source, *pass_, plan, planner);
+            if (options_.is_search() && pass_->signal() != 0)
+                session_.log().warning(
+                    fmt::format("interrupted; the order in '{}' may have changed", *queue));
             if (exit_status != 0)
                 co_return exit_status;
             if (options_.is_search() && wants_more() &&

@@ -33,6 +33,7 @@ struct peek_options {
     std::uint64_t count = 10;
     bool is_json = false;
     bool copies = false;
+    bool is_quick = false;
 };
 
 command_table table_of(peek_options& out) {
@@ -69,7 +70,10 @@ command_table table_of(peek_options& out) {
          {"--json", takes::nothing(out.is_json), "Print whole tasks as JSON lines",
           "taskwire producer --jsonl reads this format."},
          {"--copy", takes::nothing(out.copies),
-          "Put back copies, even if that alters the messages"}},
+          "Put back copies, even if that alters the messages"},
+         {"--quick", takes::nothing(out.is_quick),
+          "Touch only the tasks shown, even if that changes the order",
+          "The other tasks then keep their TTL. Use this for a peek that runs regularly."}},
         out.shared);
     add_selection_options(table, out.selected);
     return table;
@@ -167,7 +171,7 @@ class peeker {
         if (copied == 0)
             return {};
         if (copied >= ready_count())
-            return "; all were copied in order, which restarts any TTL";
+            return "; all were copied in order, which restarts any TTL (see --quick)";
         return fmt::format("; {} moved to the end of the queue{}", grouped(copied), why_reordered_);
     }
 
@@ -197,7 +201,7 @@ class peeker {
             return obstacle;
         if (is_search_) {
             plan_search(pass_, plan);
-        } else if (source.is_ours && plan.keeping.copy != nullptr) {
+        } else if (source.is_ours && plan.keeping.copy != nullptr && !options_.is_quick) {
             needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
             plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
         }
@@ -263,10 +267,13 @@ class peeker {
 
 int run_peek(const invocation& call) {
     peek_options options;
-    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false);
+    command_line line;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false, &line);
     if (!queues)
         return to_int(exit_code::ok);
     const task_selection selection = make_selection(options.selected);
+    if (!selection.is_everything())
+        warn_if_typed(line, {"--quick"}, "with a selection", options.shared.warnings);
     session run(call, options.shared);
     peeker tasks(run, options, selection, queues->front());
     const int exit_status = run.run(tasks.read());

@@ -204,6 +204,10 @@ asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass
             problem = advise(fault, context);
     }
     int exit_status = problem ? run.fail(*problem) : 0;
+    if (pass.may_have_duplicated())
+        exit_status = run.fail({fmt::format("the copying in '{}' broke off", plan.queue),
+                                "no task is lost, but some may be there twice, or in another order",
+                                exit_code::temporary});
     if (owns_client) {
         pass.copies().close();
         co_await run.pool().disconnect(purpose::main);

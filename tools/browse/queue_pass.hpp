@@ -66,6 +66,7 @@ class queue_pass {
     queue_reader& reader() { return *reader_; }
     /// How many kept tasks are now copies at the end of the queue.
     std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
+    bool may_have_duplicated() const { return returner_ && returner_->may_have_duplicated(); }
     /// Describes the alarm of pass_end::alarm.
     std::string alarm() const;
     control_channel& copies() { return copies_; }

@@ -182,6 +182,8 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
         marks_.mark_kept(copy.headers());
         const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
             is_copied_[i] = outcome.confirmed();
+            may_have_duplicated_ |= outcome.what() == publish_outcome::kind::unknown &&
+                                    outcome.code() != reply_code::access_refused;
             if (!outcome.confirmed())
                 problem = fmt::format("{} ({})", to_string(outcome.what()), outcome.text());
         };
@@ -192,11 +194,12 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
         }
     }
     co_await copies_.drain();
-    if (!problem.empty() && is_counted_) {
-        say_.warning_once(
-            fmt::format("'{}' does not accept copies of its tasks: {}; requeueing them instead, "
-                        "which counts towards the queue's delivery limit",
-                        queue_, problem));
+    if (!problem.empty() && (is_counted_ || rules_.may_have_workers)) {
+        say_.warning_once(fmt::format(
+            "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
+            "which {}",
+            queue_, problem,
+            is_counted_ ? "counts towards the queue's delivery limit" : "can change their order"));
     }
     const bool are_confirmed = problem.empty();
     co_return are_confirmed;
@@ -247,7 +250,9 @@ void returner::settle(const std::vector<read_task>& group) {
         if (is_copied_[i]) {
             ++replaced_count_;
             ++queued_copies_[priority_of(group[i].message)];
-            reader_.acknowledge(group[i].where, [](settle_result) {});
+            reader_.acknowledge(group[i].where, [this](settle_result result) {
+                may_have_duplicated_ |= result != settle_result::sent;
+            });
         } else {
             reader_.keep(group[i].where);
         }
