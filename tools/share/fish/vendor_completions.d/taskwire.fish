@@ -255,6 +255,7 @@ complete -c taskwire -n '__fish_seen_subcommand_from peek' -l match -x -a '' -d 
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -s n -l limit -x -a '' -d 'Show up to N tasks'
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -l json -d 'Print whole tasks as JSON lines'
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -l copy -d 'Put back copies, even if that alters the messages'
+complete -c taskwire -n '__fish_seen_subcommand_from peek' -l quick -d 'Touch only the tasks shown, even if that changes the order'
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -s u -l url -x -a '' -d 'Broker URL'
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -l url-file -r -F -d 'Read the broker URL from the first line of FILE'
 complete -c taskwire -n '__fish_seen_subcommand_from peek' -l cacert -r -F -d 'CA certificates to trust'
