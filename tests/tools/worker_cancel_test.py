@@ -112,10 +112,16 @@ class InQueues(CancelCase):
         self.addCleanup(self.channel.queue_delete, self.queue + "-removed")
         self.cancel("a", "--failed-queue", self.queue + "-removed")
         self.assertIn("another application", self.taskwire("peek", self.queue)[1])
+        self.channel.queue_declare(self.failed, durable=True)
+        self.assertIn("cancelled 1 task", self.cancel("--match", "b", "-y"))
 
     def test_it_warns_of_a_task_that_may_be_running_unseen(self):
+        self.put("peeked")
+        self.taskwire("peek", self.queue)
+        self.assertNotIn("may still be running", self.cancel("peeked"))
         self.put("a")
-        self.channel.basic_nack(self.channel.basic_get(self.queue)[0].delivery_tag)
+        with pika.BlockingConnection(pika.URLParameters(self.broker)) as lost:
+            lost.channel().basic_get(self.queue)
         self.until_count(1)
         self.assertIn("may still be running", self.cancel("a"))
 

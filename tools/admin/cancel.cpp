@@ -119,6 +119,7 @@ class canceller {
                 failed_queue_ = each.failed_queue;
             do_workers_reply_ = do_workers_reply_ || each.replies == true;
         }
+        has_failed_queue_ = state.failed_queues.contains(failed_queue_);
         other_consumer_count_ = state.other_consumers().value_or(0);
         if (other_consumer_count_ > 0)
             session_.log().important_warning(
@@ -163,7 +164,8 @@ class canceller {
                                 "this broker a search would alter its other messages",
                                 queue_),
                     "--copy allows that; see taskwire peek --help", exit_code::configuration};
-            if (!options_.is_dry_run && failed_queue_ == failed_queue_of(queue_))
+            if (!options_.is_dry_run && !has_failed_queue_ &&
+                failed_queue_ == failed_queue_of(queue_))
                 return advice{
                     fmt::format("'{}' was not read: it may belong to another application, and '{}' "
                                 "would mark it as a queue of tasks",
@@ -240,7 +242,8 @@ class canceller {
         co_await pass_->copies().drain();
         for (const browse::read_task& each : tasks) {
             record(each.message);
-            if (each.message.redelivered() && source_ == queue_)
+            if (each.message.redelivered() && crash_marks_of(each.message).counted != 0U &&
+                source_ == queue_)
                 session_.log().warning_once(
                     "a cancelled task had been delivered before; if its worker has just lost the "
                     "connection, its command may still be running");
