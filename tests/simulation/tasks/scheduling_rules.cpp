@@ -299,6 +299,7 @@ void scheduling_rules::see(const action::terminate& what) {
 void scheduling_rules::see(const action::publish& what) {
     held_task& task = hand_.at(what.task);
     task.is_over |= task.is_waiting() && what.message.failure; // by its crashes, without a run
+    queues_[task.from.queue].has_started_task |= task.is_over;
     task.has_results = what.message.result != nullptr;
     if (task.has_results && options_.prefetches())
         task.held_up_at = std::min(task.held_up_at, time_.now() + unconfirmed_time_max);
