@@ -153,6 +153,12 @@ void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
     queues_[queue].changed_at = time_.now();
 }
 
+void scheduling_rules::on_queue_deleted(std::size_t queue) {
+    for (auto& [which, each] : hand_)
+        each.is_unsettled = each.is_unsettled && each.from.queue != queue;
+    on_queue_open(queue, false);
+}
+
 void scheduling_rules::on_paused(std::size_t queue, bool is_paused) {
     queues_[queue].is_paused = is_paused;
     queues_[queue].changed_at = time_.now();

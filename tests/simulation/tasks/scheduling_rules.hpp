@@ -41,6 +41,7 @@ class scheduling_rules {
     void on_run_ended(std::size_t slot, tools::scheduling::run_status status);
     void on_claims_lost(const std::optional<tools::scheduling::origin>& from);
     void on_queue_open(std::size_t queue, bool is_open);
+    void on_queue_deleted(std::size_t queue);
     void on_paused(std::size_t queue, bool is_paused);
     /// `failure_count`: as the breaker counts; 0 if it is off.
     void on_breaker(std::size_t queue, std::uint64_t failure_count);

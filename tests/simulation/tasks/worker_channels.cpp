@@ -148,7 +148,7 @@ void worker::on_deleted(const task_channel& on) {
         return;
     const bool is_unexpected = !scheduler_.is_draining();
     judge_.on_deleted(on.from.queue);
-    rules_.on_queue_open(on.from.queue, false);
+    rules_.on_queue_deleted(on.from.queue);
     scheduler_.on_queue_deleted(on.from.queue, self_.now());
     if (options_.scheduling.has_several_queues())
         reopen_later(on.from.queue);

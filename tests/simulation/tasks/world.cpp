@@ -52,7 +52,8 @@ constexpr std::array regression_seeds{
     regression{8210997208, "a single active consumer took the other queues' prefetch"},
     regression{8210569973, "a leased task killed a worker that held its pinned consumer's next"},
     regression{8210866437, "a task waited for a receipt on a probe's silently lost connection"},
-    regression{8300123963, "a search for a task that had failed by its crashes, without a run"}};
+    regression{8300123963, "a search for a task that had failed by its crashes, without a run"},
+    regression{8300500062, "a task outlived its queue, whose next consumer got the whole share"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
