@@ -91,7 +91,7 @@ bool scheduling_rules::occupies_room(const held_task& task) const {
     // the acknowledgements of ended runs are gathered for a moment.
     if (options_.prefetches() && (!task.is_unsettled || (task.slot && !task.is_running)))
         return false;
-    return !task.is_over && (task.slot || task.is_waiting());
+    return !task.is_over && !task.has_outlived_share && (task.slot || task.is_waiting());
 }
 
 } // namespace taskwire::simulation::tasks

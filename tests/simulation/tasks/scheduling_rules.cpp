@@ -155,7 +155,11 @@ void scheduling_rules::on_queue_open(std::size_t queue, bool is_open) {
 
 void scheduling_rules::on_queue_deleted(std::size_t queue) {
     for (auto& [which, each] : hand_)
-        each.is_unsettled = each.is_unsettled && each.from.queue != queue;
+        if (each.from.queue == queue) {
+            each.is_unsettled = false;
+            each.has_outlived_share =
+                each.from.consumer && options_.has_several_queues() && !is_pinned(queue);
+        }
     on_queue_open(queue, false);
 }
 

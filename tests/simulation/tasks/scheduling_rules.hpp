@@ -96,6 +96,9 @@ class scheduling_rules {
         bool is_leaving = false;     ///< only its copy or its acknowledgement is left
         bool is_refused = false;     ///< by the runner, so it goes back
         bool is_unsettled = true;
+        /// Its queue was deleted. If that comes back, it gets its whole share of the prefetch
+        /// again.
+        bool has_outlived_share = false;
         bool is_leased = false;
         bool is_running = false;
         bool has_results = false;

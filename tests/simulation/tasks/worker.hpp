@@ -39,6 +39,11 @@ struct worker_options {
     bool may_publish = true;
     bool reconnects = true;
     std::optional<std::size_t> paused_queue = {}; ///< when it starts
+
+    /// No lease keeps a body, so one that is unread for too long loses its run.
+    bool may_lose_unread_bodies() const {
+        return !has_command && lifecycle.drain_time_max >= std::chrono::seconds{10};
+    }
 };
 
 /// For a trace.

@@ -76,9 +76,7 @@ void draw_ends(worker_options& own, dice& roll, bool in_peace) {
     if (roll.chance(30))
         own.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
     own.scheduling.has_drain_timeout = own.lifecycle.drain_time_max.has_value();
-    // No lease keeps a body: one that is unread for too long loses its run, which is no peace.
-    own.reader_may_stall =
-        !in_peace || own.has_command || own.lifecycle.drain_time_max.value_or(0s) < 10s;
+    own.reader_may_stall = !in_peace || !own.may_lose_unread_bodies();
 }
 
 void draw_wants(worker_options& own, dice& roll) {

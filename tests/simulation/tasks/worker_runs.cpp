@@ -130,6 +130,9 @@ void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how,
 
 /// The reader takes the oldest bodies, one at least.
 void worker::on_written() {
+    if (is_reader_stalled_ && options_.may_lose_unread_bodies())
+        for (const auto& [slot, each] : runs_)
+            book_.on_fault(taken_.at(each.tasks.front()).what.task);
     if (is_reader_stalled_ || reader_.pending == 0)
         return;
     const auto count = all_.roll.between(1, reader_.pending);

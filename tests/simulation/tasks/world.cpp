@@ -53,7 +53,9 @@ constexpr std::array regression_seeds{
     regression{8210569973, "a leased task killed a worker that held its pinned consumer's next"},
     regression{8210866437, "a task waited for a receipt on a probe's silently lost connection"},
     regression{8300123963, "a search for a task that had failed by its crashes, without a run"},
-    regression{8300500062, "a task outlived its queue, whose next consumer got the whole share"}};
+    regression{8300500062, "a task outlived its queue, whose next consumer got the whole share"},
+    regression{8400483566, "the same, in a worker without a command"},
+    regression{8400371727, "a stalled reader let the broker's timeout end a run"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
