@@ -35,7 +35,7 @@ awaitable<void> with_connection(std::uint16_t port, task what) {
 /// Runs `what` on the strand of its connection; returns the number of exceptions that handlers
 /// threw.
 int run_on_strand(task what) {
-    obedient broker;
+    const obedient broker;
     asio::io_context io;
     const strand mine = asio::make_strand(asio::any_io_executor{io.get_executor()});
     std::exception_ptr failed;
@@ -82,7 +82,7 @@ TEST_SUITE("turn") {
             });
         });
         std::string together;
-        for (const std::uint64_t tag : {1, 2})
+        for (const std::uint64_t tag : {1U, 2U})
             together += to_bytes(1, spec::basic::deliver{"ctag-1", tag, false, "", "jobs"}) +
                         to_bytes(1, spec::basic::properties{}, "x");
         with.far.send_bytes(together);

@@ -15,6 +15,8 @@ taskwire_proto_test(parts buffers_test.cpp channel_table_test.cpp deadlines_test
     ledger_test.cpp sasl_test.cpp unconfirmed_test.cpp whole_delivery_test.cpp)
 taskwire_proto_test(recovery EXHAUSTIVE recovery_test.cpp left_out_test.cpp refusal_test.cpp
     topology_test.cpp topology_refusal_test.cpp stream_position_test.cpp subscription_test.cpp)
+# Its locals would shadow a constant of recovery.hpp.
+set_source_files_properties(topology_refusal_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 taskwire_proto_test(legality legality_test.cpp)
 taskwire_proto_test(handshake handshake_test.cpp tune_test.cpp heartbeat_test.cpp)
 target_compile_definitions(test_proto_handshake PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")

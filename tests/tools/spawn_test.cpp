@@ -20,7 +20,11 @@ TEST_CASE("whether the command could be executed is known when spawn returns") {
     spawned_process process;
     REQUIRE_FALSE(spawn({"/no/such/program"}, {}, std::move(descriptors), process));
     pollfd told{process.exec_error.get(), POLLIN, 0};
+#if defined(__SANITIZE_THREAD__) // it replaces vfork with fork, which does not wait for the exec
+    CHECK(::poll(&told, 1, 20'000) == 1);
+#else
     CHECK(::poll(&told, 1, 0) == 1);
+#endif
     int error = 0;
     CHECK(::read(process.exec_error.get(), &error, sizeof error) == sizeof error);
     CHECK(error == ENOENT);
