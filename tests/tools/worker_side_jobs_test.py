@@ -190,7 +190,8 @@ class Pause(SideJobCase):
 class SpecialQueues(SideJobCase):
     def test_a_pause_keeps_a_consumer_only_where_it_is_needed_whatever_the_name(self):
         base = self.queue
-        for name in ("x" * 40, "x" * 190, "я" * 24, "я" * 95):
+        letter = "é" if self.version == (3, 13) else "я"  # see the next test
+        for name in ("x" * 40, "x" * 190, letter * 24, letter * 95):
             for expiry, count in (({}, 0), ({"x-expires": 600_000}, 1)):
                 with self.subTest(name=name, expiry=expiry):
                     self.queue = f"{base}{count}{name}"
@@ -206,6 +207,11 @@ class SpecialQueues(SideJobCase):
                     self.assertEqual(worker.stdout.read(4), b"task")
                     worker.terminate()
                     self.assertNotIn("connection lost", self.finish(worker, 0)[1])
+
+    def test_a_name_that_the_broker_cannot_report_is_explained(self):
+        if self.version != (3, 13):
+            self.skipTest("only RabbitMQ 3.13 has this fault")
+        self.assertIn("names outside Latin-1", self.hear(self.start(self.queue + "я", "cat"), "INTERNAL_ERROR"))
 
     def test_without_the_configure_permission_a_pause_deletes_no_queue(self):
         self.channel.queue_declare(self.queue, durable=True, auto_delete=True)

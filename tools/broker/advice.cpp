@@ -146,6 +146,10 @@ advice on_not_allowed(const refusal_details& found, const advice_context& contex
     }
 }
 
+bool is_latin_1(std::string_view utf8) {
+    return std::ranges::all_of(utf8, [](unsigned char each) { return each < 0xc4; });
+}
+
 advice on_reply_code(const close_reason& why, const advice_context& context) {
     const refusal_details found = parse_refusal(why);
     if (auto known = on_refused_request(found, context))
@@ -176,6 +180,14 @@ advice on_reply_code(const close_reason& why, const advice_context& context) {
             fmt::format("the broker at {} closed the connection: {}", context.hosts, found.words),
             "the broker is shutting down, or an operator closed the connection",
             exit_code::unavailable};
+    case reply_code::internal_error:
+        // Source: RabbitMQ 3.13.7, rabbit_binary_generator.erl, amqp_exception_explanation/2.
+        if (!is_latin_1(queue + context.vhost))
+            return {fmt::format("{}: {} (RabbitMQ 3.13 fails on names outside Latin-1)",
+                                context.hosts, why.text),
+                    "on that version, use another name or upgrade the broker",
+                    exit_code::unavailable};
+        [[fallthrough]];
     default:
         return {
             fmt::format("{}: {}", context.hosts, why.text.empty() ? why.code.message() : why.text),
