@@ -120,7 +120,7 @@ class publish_window {
     void cancel(ticket which);
     /// There will be no further channel.
     void end();
-    /// On this connection, messages no longer wait because of their size.
+    /// Releases the messages that wait because of their size. Call it before closing.
     void stop_probing();
 
     // out
