@@ -4,7 +4,7 @@ if(NOT TARGET taskwire_client)
 endif()
 
 add_executable(blocking_test broker_test.cpp credentials_test.cpp process_test.cpp scripted_test.cpp
-    work_queue_test.cpp writes_test.cpp)
+    work_queue_scripted_test.cpp work_queue_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
 taskwire_add_test(blocking.scripted fast CERTIFICATES COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
