@@ -183,21 +183,26 @@ async def batch_backlog(trial, rows):
     trial.expect("batch sizes", {each.batch_size for each in trial.attempts}, {100})
 
 
-async def share_a_full_batch(trial, queues):
-    workers = [await trial.worker(queues, "--batch", 10, "--batch-wait", "10m") for _ in range(2)]
+async def share_a_full_batch(trial, queues, *options):
+    workers = [await trial.worker(queues, "--batch", 10, *options) for _ in range(2)]
     await asyncio.sleep(IDLE_S)
     await trial.publish(queues[0], *plain(10))
     await trial.finish(*workers)
 
 
 @job()
+async def split_batch(trial, rows):
+    await share_a_full_batch(trial, [rows], "--batch-wait", "1s")  # each worker holds a task, so neither batch fills
+
+
+@job(since=(0, 4))
 async def full_batch(trial, rows):
-    await share_a_full_batch(trial, [rows])
+    await share_a_full_batch(trial, [rows], "--batch-wait", "10m", "--poll")
 
 
 @job()
 async def full_batch_of_queues(trial, rows, events):
-    await share_a_full_batch(trial, [rows, events])
+    await share_a_full_batch(trial, [rows, events], "--batch-wait", "10m")
 
 
 @job(since=(0, 3), topology_options=("--shared-jobs", "3"))

@@ -27,6 +27,9 @@ TEST_SUITE("consumers of several queues") {
         SUBCASE("--strict") {
             options.is_strict = true;
         }
+        SUBCASE("--poll") {
+            options.always_polls = true;
+        }
         SUBCASE("--rate") {
             options.rate.interval = 1ms;
         }
@@ -51,6 +54,21 @@ TEST_SUITE("consumers of several queues") {
             at.tasks.on_connected(can_extend, at.now);
             CHECK(at.answer_polls({1, 0}).one<action::fetch>().uses_consumer == can_extend);
         }
+    }
+}
+
+TEST_SUITE("a worker with one queue and --poll") {
+    TEST_CASE("leaves all tasks in the broker until a batch is full") {
+        fixture at({.batch_size = 3, .prefetch = 3, .batch_wait = 10min, .always_polls = true});
+        CHECK(at.has_no<action::subscribe>());
+        CHECK(at.answer_polls({2}).has_no<action::fetch>());
+        CHECK(at.after(1s).answer_polls({3}).one<action::fetch>().count == 1);
+    }
+
+    TEST_CASE("uses no consumer to extend the timeout of a task") {
+        fixture at({.always_polls = true}, {{.is_quorum = true}});
+        at.tasks.on_connected(true, at.now);
+        CHECK_FALSE(at.answer_polls({1}).one<action::fetch>().uses_consumer);
     }
 }
 
@@ -93,6 +111,9 @@ TEST_SUITE("a queue that may be federated") {
         queue_traits traits;
         SUBCASE("if one redelivery would fail a task") {
             options.retries.lost_run_count_max = 1;
+        }
+        SUBCASE("with --poll") {
+            options.always_polls = true;
         }
         SUBCASE("if it is auto-delete") {
             traits.is_auto_delete = true;

@@ -13,7 +13,8 @@ bool needs_consumer(const queue_traits& traits) {
 /// True if each of several queues can keep the worker busy with its own share of the prefetch.
 bool can_divide_prefetch(const scheduler_options& options) {
     constexpr std::size_t buffered_share_min = 8; // a smaller one is slower than fetching
-    return !options.is_strict && !options.limits_starts() && options.batch_size == 1 &&
+    return !options.always_polls && !options.is_strict && !options.limits_starts() &&
+           options.batch_size == 1 &&
            options.prefetch_share(std::ranges::min(options.weights)) >=
                (options.has_buffer_slots ? buffered_share_min : options.slot_count);
 }
@@ -88,7 +89,8 @@ consumer_uses choose_consumer_uses(const scheduler_options& options, const queue
     if (traits.is_auto_delete && pin_of(access) == nullptr) // the cancel would delete the queue
         return {};
     // A consumer for a single task often gets none, and a delivery can cross its cancel.
-    const bool may_miss = traits.is_complete && !options.retries.is_worn_out(1);
+    const bool may_miss =
+        !options.always_polls && traits.is_complete && !options.retries.is_worn_out(1);
     return {.bulk = true,
             .timeout = may_miss && traits.is_quorum && options.long_runs != long_run_policy::ignore,
             .federation =

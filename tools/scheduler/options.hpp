@@ -44,6 +44,8 @@ struct scheduler_options {
     std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
     bool is_strict = false; // the order of the queues counts, not their weights
     std::uint64_t seed = 0; // decides which queue has the first turn
+    /// No consumer waits at an empty queue, unless that queue needs one.
+    bool always_polls = false;
     poll_intervals polling = {};
     rate_limit rate = {};
     std::vector<permit_limit> shared_limits = {};
@@ -84,8 +86,10 @@ struct scheduler_options {
         return rate.interval.count() > 0 || task_count_max || !shared_limits.empty();
     }
     bool has_several_queues() const { return queue_count() > 1; }
-    /// True if a free slot does not mean that the next task of a queue may start.
-    bool fetches_on_demand() const { return has_several_queues() || !shared_limits.empty(); }
+    /// True if a free slot is not enough to let the broker deliver a queue's next task.
+    bool fetches_on_demand() const {
+        return always_polls || has_several_queues() || !shared_limits.empty();
+    }
 };
 
 } // namespace taskwire::tools::scheduling

@@ -69,7 +69,9 @@ class scheduling_rules {
     /// A lease acknowledges its task, so such a consumer receives the next one without a free slot.
     bool has_pinned_consumer_beside_lease() const;
     /// True if a free slot is not enough to choose the next task.
-    bool must_poll() const { return options_.has_several_queues() || permit_line_ != nullptr; }
+    bool must_poll() const {
+        return options_.always_polls || options_.has_several_queues() || permit_line_ != nullptr;
+    }
 
   private:
     /// How long a slot stays reserved for a fetch that is not answered.

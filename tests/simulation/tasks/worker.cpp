@@ -61,6 +61,7 @@ std::string describe(const worker_options& how) {
     add("prefetch", scheduling.prefetch);
     add("queues", scheduling.weights.size());
     add("strict", scheduling.is_strict);
+    add("poll", scheduling.always_polls);
     add("rate_ms", std::chrono::ceil<milliseconds>(scheduling.rate.interval).count());
     for (const auto& each : scheduling.shared_limits)
         add(each.is_rate() ? "shared_rate" : "shared_jobs", each.count);

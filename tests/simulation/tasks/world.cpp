@@ -92,6 +92,7 @@ class task_world {
         scheduling.retries.delays.times.resize(roll.below(4));
         scheduling.breaker_threshold = roll.chance(50) ? 0 : roll.between(1, 5);
         scheduling.counts_every_failure = seed % 3 == 1; // a roll would change the regressions
+        scheduling.always_polls = seed % 23 == 5;
         if (roll.chance(10))
             scheduling.retries.at_end = tools::scheduling::failure_action::drop;
         draw_scheduling(options_, roll);

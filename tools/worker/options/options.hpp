@@ -85,6 +85,7 @@ struct worker_options {
     bool final_newline = false; // the command gets one where the body has none
 
     bool is_strict = false;
+    bool always_polls = false;
     std::optional<std::uint16_t> batch_size;
     scheduling::rate_limit rate;
     std::chrono::milliseconds batch_wait{200};
@@ -110,7 +111,9 @@ struct worker_options {
         return stays_open ? runner_kind::stay_open : runner_kind::process;
     }
     bool runs_commands() const { return runner() != runner_kind::print; }
-    bool fetches_on_demand() const { return queues.size() > 1 || !shared_limits.empty(); }
+    bool fetches_on_demand() const {
+        return always_polls || queues.size() > 1 || !shared_limits.empty();
+    }
     char terminator() const { return null_terminated ? '\0' : '\n'; }
 };
 

@@ -208,6 +208,11 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "\\xNN escapes are decoded, and --drain-timeout defaults to 60s."},
          {"--strict", takes::nothing(out.is_strict), "Serve the queues in strict priority order",
           "A queue is served only while all queues listed before it are empty."},
+         {"--poll", takes::nothing(out.always_polls),
+          "Poll for tasks instead of waiting with a consumer",
+          "The worker then holds no task while a batch fills, so workers with a long --batch-wait "
+          "can share a queue. A task can wait 250ms for an idle worker, and a federated queue gets "
+          "no tasks from its upstream."},
          {"--ordinary-queues", takes::nothing(out.assumes_ordinary_queues),
           "Treat queues with unreadable properties as ordinary",
           "An ordinary queue is not auto-delete, does not expire, and has no single active "
@@ -317,6 +322,7 @@ scheduling::scheduler_options make_scheduler_options(const worker_options& from)
         .weights = {},
         .is_strict = from.is_strict,
         .seed = from.fetches_on_demand() ? std::random_device{}() : 0,
+        .always_polls = from.always_polls,
         .rate = from.rate,
         .shared_limits = from.shared_limits,
         .task_count_max = from.task_count_max,

@@ -120,7 +120,7 @@ void queue_supervisor::warn_of_unknown_traits(std::size_t queue) {
         queues_[queue].name, obstacle,
         fetches ? "if it has a single active consumer its tasks can overlap, and if it is "
                   "auto-delete or expires the broker can delete it; a worker with one queue and no "
-                  "--batch or shared limit is safe for such a queue"
+                  "--batch, --poll or shared limit is safe for such a queue"
                 : "in case it is auto-delete or expires, the worker keeps a consumer, which holds "
                   "the next task"));
 }

@@ -27,6 +27,7 @@ complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology 
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l queue -x -a '' -d 'Serve NAME with weight N, instead of QUEUE'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l instance -x -a '' -d 'The %i of a systemd unit, as the default queue'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l strict -d 'Serve the queues in strict priority order'
+complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l poll -d 'Poll for tasks instead of waiting with a consumer'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l ordinary-queues -d 'Treat queues with unreadable properties as ordinary'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l rate -x -a '' -d 'Limit how often tasks start, such as 10/s or 30/m'
 complete -c taskwire-worker -n 'not __fish_seen_subcommand_from failed topology check' -l burst -x -a '' -d 'Number of tasks that may start at once under --rate'

@@ -97,6 +97,7 @@ complete -c taskwire -n '__fish_seen_subcommand_from worker' -l child-max-memory
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l queue -x -a '' -d 'Serve NAME with weight N, instead of QUEUE'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l instance -x -a '' -d 'The %i of a systemd unit, as the default queue'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l strict -d 'Serve the queues in strict priority order'
+complete -c taskwire -n '__fish_seen_subcommand_from worker' -l poll -d 'Poll for tasks instead of waiting with a consumer'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l ordinary-queues -d 'Treat queues with unreadable properties as ordinary'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l rate -x -a '' -d 'Limit how often tasks start, such as 10/s or 30/m'
 complete -c taskwire -n '__fish_seen_subcommand_from worker' -l burst -x -a '' -d 'Number of tasks that may start at once under --rate'
