@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds the program `taskwire` of a commit without optimisation, and prints its path. The program
-# is kept in build/releases, so each commit is built once.
+# Builds the program `taskwire` of a commit, and prints its path. The program is kept in
+# build/releases, so each commit is built once. It is optimised for the rolling upgrade's load.
 # Usage: build_release.sh REVISION
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -19,7 +19,7 @@ if [[ ! -x $folder/taskwire ]]; then
     git -C "$root" archive "$commit" | tar -x -C "$folder/source"
     {
         cmake -S "$folder/source" -B "$folder/build" -G Ninja -DCMAKE_BUILD_TYPE=Debug \
-            -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DTASKWIRE_BUILD_EXAMPLES=OFF -DTASKWIRE_SHARED_FMT=ON \
+            -DCMAKE_CXX_FLAGS_DEBUG=-O1 -DTASKWIRE_BUILD_EXAMPLES=OFF -DTASKWIRE_SHARED_FMT=ON \
             -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 &&
             cmake --build "$folder/build" --target taskwire-cli
     } >"$folder/build.log" 2>&1 || fail "cannot build $1; see $folder/build.log"
