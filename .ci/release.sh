@@ -8,12 +8,14 @@ earlier_releases=(0.2.1:96ad1a8 0.3.0:53e62da) # VERSION:COMMIT, the oldest firs
 
 usage() {
     cat <<'END'
-usage: .ci/release.sh [--dry-run]
+usage: .ci/release.sh [--dry-run | STEP...]
 
 Runs all tests on the current commit, and writes the packages into build/packages. The logs are in
 build/release-logs/COMMIT. Another run on the same commit skips the steps that have passed.
 
   --dry-run   only print the steps
+  STEP        run only these steps. Steps with different build folders can run side by side;
+              vs-* use the program that tests builds, and upgrade the one that chaos builds.
 END
 }
 
@@ -56,8 +58,8 @@ require_unchanged_tree() {
 
 check_preconditions() {
     require_unchanged_tree
-    ! grep -q '^[^#]' tests/everyday/known-failures ||
-        fail "tests/everyday/known-failures has entries; fix them first"
+    [[ ! $(awk '!/^#/ && $5 == "always"' tests/everyday/known-failures) ]] ||
+        fail "tests/everyday/known-failures has checks that always fail; fix them first"
     if ((EUID != 0)) || ! command -v micromamba >/dev/null; then
         fail "installing all RabbitMQ versions needs root and micromamba"
     fi
@@ -67,6 +69,7 @@ print_step() { printf '%-14s %s\n' "$1" "${*:2}"; }
 
 run_step() { # run_step NAME COMMAND...
     local log=$logs/$1.log
+    [[ " ${chosen_steps[*]:-$1} " == *" $1 "* ]] || return 0
     step "$1"
     if [[ -e $logs/$1.passed ]]; then
         step_done "passed earlier"
@@ -79,15 +82,26 @@ run_step() { # run_step NAME COMMAND...
     step_done passed
 }
 
+print_name() { echo "$1"; }
+print_if_missing() { [[ -e $logs/$1.passed ]] || printf ' %s' "$1"; }
+
 case $* in
-'') ;;
 --dry-run) for_each_step print_step && exit ;;
 -h | --help) usage && exit ;;
-*) usage >&2 && exit 64 ;;
 esac
+chosen_steps=("$@")
+for name in "$@"; do
+    grep -qxF -- "$name" <<<"$(for_each_step print_name)" || { usage >&2 && exit 64; }
+done
 commit=$(git rev-parse HEAD)
 logs=build/release-logs/$commit
 check_preconditions
 mkdir -p "$logs"
 for_each_step run_step
-echo "Commit ${commit:0:8} has passed. Read $logs/vs-*.log before you tag it."
+missing_steps=$(for_each_step print_if_missing)
+if [[ $missing_steps ]]; then
+    echo "Commit ${commit:0:8} has yet to pass:$missing_steps"
+else
+    echo "Commit ${commit:0:8} has passed. Before you tag it, read $logs/vs-*.log," \
+        "and the races in tests/everyday/known-failures."
+fi
