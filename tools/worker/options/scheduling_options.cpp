@@ -210,9 +210,9 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
           "A queue is served only while all queues listed before it are empty."},
          {"--poll", takes::nothing(out.always_polls),
           "Poll for tasks instead of waiting with a consumer",
-          "The worker then holds no task while a batch fills, so workers with a long --batch-wait "
-          "can share a queue. A task can wait 250ms for an idle worker, and a federated queue gets "
-          "no tasks from its upstream."},
+          "The worker then holds no task of an ordinary queue while a batch fills, so workers with "
+          "a long --batch-wait can share it. A task can wait 250ms for an idle worker, and a "
+          "federated queue gets no tasks from its upstream."},
          {"--ordinary-queues", takes::nothing(out.assumes_ordinary_queues),
           "Treat queues with unreadable properties as ordinary",
           "An ordinary queue is not auto-delete, does not expire, and has no single active "
@@ -244,7 +244,8 @@ option_group scheduling_options(worker_options& out, raw_scheduling& raw) {
          {"--batch", takes::number(out.batch_size, {1, 10'000}),
           "Give one command up to N bodies, one per line of stdin",
           "If the command fails, each task of the batch is run again on its own."},
-         {"--batch-wait", takes::time(out.batch_wait), "How long to wait for a batch to fill"}}};
+         {"--batch-wait", takes::time(out.batch_wait), "How long to wait for a batch to fill",
+          "The limit is half of --ack-deadline."}}};
 }
 
 void read_operands(const std::vector<std::string>& arguments, const command_line& line,
