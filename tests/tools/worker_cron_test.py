@@ -15,16 +15,10 @@ import pika
 
 import worker_support
 from admin_support import AdminCase
+from fake_time import with_faketime
 from worker_support import PATIENCE_S, until
 
 UNIT = pathlib.Path(__file__).parents[2] / "tools/packaging/taskwire-schedule.service"
-
-
-def with_faketime(**settings):
-    """The program faketime would stay as the parent, and take the signals."""
-    library = subprocess.check_output(["faketime", "now", "printenv", "LD_PRELOAD"], text=True).strip()
-    return {**os.environ, "LD_PRELOAD": library, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-            "ASAN_OPTIONS": "verify_asan_link_order=0", **settings}
 
 
 class Schedule(AdminCase):
@@ -148,10 +142,10 @@ class Schedule(AdminCase):
 
     def test_a_wrong_clock_is_no_outage_and_publishes_no_future_run(self):
         self.publish_a_run()
-        for offset, word in (("+1h", "ahead of"), ("-1h", "behind")):
+        for offset, word in (("+1h", "ahead of"), ("-1h", "behind"), ("-365d", "behind")):
             scheduler = self.launch(
                 self.program("schedule", "--catch-up", "all", "--log-format", "json", "@every 1s", self.queue, "tick"),
-                env=with_faketime(FAKETIME=offset))
+                env=with_faketime(self.folder.name, FAKETIME=offset))
             self.hear(scheduler, word + " the broker's")
             run = json.loads(self.hear(scheduler, "@every 1s"))
             self.assertEqual(run["event"], "published")
@@ -307,8 +301,8 @@ class Schedule(AdminCase):
     def test_a_clock_that_steps_back_skips_nothing(self):
         offset, new_offset = self.file.with_name("offset"), self.file.with_name("new")
         offset.write_text("+0")
-        scheduler = self.schedule_file(f"@every 1s {self.queue}", "--create", "--catch-up", "none",
-                                       env=with_faketime(FAKETIME_TIMESTAMP_FILE=str(offset), FAKETIME_NO_CACHE="1"))
+        env = with_faketime(self.folder.name, FAKETIME_TIMESTAMP_FILE=str(offset), FAKETIME_NO_CACHE="1")
+        scheduler = self.schedule_file(f"@every 1s {self.queue}", "--create", "--catch-up", "none", env=env)
         self.hear(scheduler, "published")
         new_offset.write_text("-30")
         new_offset.replace(offset)

@@ -4,7 +4,6 @@
 Usage: worker_delay_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import datetime
-import os
 import signal
 import subprocess
 import sys
@@ -14,6 +13,7 @@ import unittest
 import pika
 
 import worker_support
+from fake_time import with_faketime
 from worker_support import WorkerCase, until
 
 RUNGS_MS = (1_000, 10_000, 60_000, 600_000, 3_600_000, 21_600_000, 86_400_000)
@@ -63,18 +63,16 @@ class Delays(DelayCase):
 
     def test_a_clock_that_is_an_hour_off_changes_no_delay(self):
         self.declare()
-        env = {**os.environ, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
-               "ASAN_OPTIONS": "verify_asan_link_order=0"}
         for offset in ("+1h", "-1h"):
+            env = with_faketime(self.folder.name, FAKETIME=offset)
             for wrong in ("producer", "worker"):
                 with self.subTest(offset=offset, wrong=wrong):
                     commands = {"producer": [worker_support.PRODUCER, "-q", "--url", self.broker,
                                              "--delay", "2s", self.queue, "task"],
                                 "worker": self.command("-q", "--once", self.queue, "true")}
-                    commands[wrong] = ["faketime", "-f", offset, *commands[wrong]]
                     begun = time.monotonic()
-                    for each in commands.values():
-                        subprocess.run(each, env=env, check=True, timeout=20)
+                    for name, command in commands.items():
+                        subprocess.run(command, env=env if name == wrong else None, check=True, timeout=20)
                     self.assertGreaterEqual(time.monotonic() - begun, 2)
 
     def test_the_time_that_a_task_has_waited_for_a_worker_counts(self):
