@@ -20,6 +20,10 @@ endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(taskwire_build INTERFACE -Wno-subobject-linkage)
 endif()
+# At -O3, GCC 12 falsely reports an overlap in "x" + std::string (GCC bugs 105329 and 105651).
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12[.]")
+    target_compile_options(taskwire_build INTERFACE $<$<CONFIG:Release>:-Wno-restrict>)
+endif()
 if(TASKWIRE_SANITIZE)
     target_compile_options(taskwire_build INTERFACE
         -fsanitize=${TASKWIRE_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
