@@ -14,8 +14,9 @@ Runs all tests on the current commit, and writes the packages into build/package
 build/release-logs/COMMIT. Another run on the same commit skips the steps that have passed.
 
   --dry-run   only print the steps
-  STEP        run only these steps. Steps with different build folders can run side by side;
-              vs-* use the program that tests builds, and upgrade the one that chaos builds.
+  STEP        run only these steps. Steps with different build folders can run side by side, if
+              each has two cores. vs-* use the program that tests builds, and upgrade the one that
+              chaos builds.
 END
 }
 
