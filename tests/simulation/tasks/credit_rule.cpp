@@ -91,6 +91,9 @@ bool scheduling_rules::occupies_room(const held_task& task) const {
     // the acknowledgements of ended runs are gathered for a moment.
     if (options_.prefetches() && (!task.is_unsettled || (task.slot && !task.is_running)))
         return false;
+    // The broker has taken it back before it started. The action that forgets it can come later.
+    if (!task.is_unsettled && !task.slot && task.started_at == never)
+        return false;
     return !task.is_over && !task.has_outlived_share && (task.slot || task.is_waiting());
 }
 

@@ -44,7 +44,8 @@ inline constexpr std::array regression_seeds{
     regression{8300123963, "a search for a task that had failed by its crashes, without a run"},
     regression{8300500062, "a task outlived its queue, whose next consumer got the whole share"},
     regression{8400483566, "the same, in a worker without a command"},
-    regression{8400371727, "a stalled reader let the broker's timeout end a run"}};
+    regression{8400371727, "a stalled reader let the broker's timeout end a run"},
+    regression{19931341973, "a dropped task counted as waiting until a cancel had ended"}};
 /// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
 inline constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 
