@@ -43,9 +43,9 @@ struct scheduler_options {
 
     std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
     bool is_strict = false; // the order of the queues counts, not their weights
-    std::uint64_t seed = 0; // decides which queue has the first turn
     /// No consumer waits at an empty queue, unless that queue needs one.
     bool always_polls = false;
+    std::uint64_t seed = 0; // decides which queue has the first turn
     poll_intervals polling = {};
     rate_limit rate = {};
     std::vector<permit_limit> shared_limits = {};
