@@ -59,8 +59,6 @@ require_unchanged_tree() {
 
 check_preconditions() {
     require_unchanged_tree
-    [[ ! $(awk '!/^#/ && $5 == "always"' tests/everyday/known-failures) ]] ||
-        fail "tests/everyday/known-failures has checks that always fail; fix them first"
     if ((EUID != 0)) || ! command -v micromamba >/dev/null; then
         fail "installing all RabbitMQ versions needs root and micromamba"
     fi
@@ -102,7 +100,8 @@ for_each_step run_step
 missing_steps=$(for_each_step print_if_missing)
 if [[ $missing_steps ]]; then
     echo "Commit ${commit:0:8} has yet to pass:$missing_steps"
+elif grep -q '^[^#]' tests/everyday/known-failures; then
+    fail "all steps have passed, but tests/everyday/known-failures has entries; fix them first"
 else
-    echo "Commit ${commit:0:8} has passed. Before you tag it, read $logs/vs-*.log," \
-        "and the races in tests/everyday/known-failures."
+    echo "Commit ${commit:0:8} has passed. Read $logs/vs-*.log before you tag it."
 fi

@@ -184,25 +184,25 @@ async def batch_backlog(trial, rows):
 
 
 async def share_a_full_batch(trial, queues, *options):
-    workers = [await trial.worker(queues, "--batch", 10, *options) for _ in range(2)]
+    workers = [await trial.worker(queues, "--batch", 10, "--batch-wait", "10m", *options) for _ in range(2)]
     await asyncio.sleep(IDLE_S)
     await trial.publish(queues[0], *plain(10))
     await trial.finish(*workers)
 
 
 @job()
-async def split_batch(trial, rows):
-    await share_a_full_batch(trial, [rows], "--batch-wait", "1s")  # each worker holds a task, so neither batch fills
+async def full_batch(trial, rows):
+    await share_a_full_batch(trial, [rows])
 
 
 @job(since=(0, 4))
-async def full_batch(trial, rows):
-    await share_a_full_batch(trial, [rows], "--batch-wait", "10m", "--poll")
+async def polled_batch(trial, rows):
+    await share_a_full_batch(trial, [rows], "--poll")
 
 
 @job()
 async def full_batch_of_queues(trial, rows, events):
-    await share_a_full_batch(trial, [rows, events], "--batch-wait", "10m")
+    await share_a_full_batch(trial, [rows, events])
 
 
 @job(since=(0, 3), topology_options=("--shared-jobs", "3"))
