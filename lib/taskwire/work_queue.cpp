@@ -24,6 +24,36 @@ namespace {
 /// The core keeps the deadlines: it knows what has become of the task.
 constexpr auto until_it_ends = std::chrono::milliseconds::max();
 
+/// On top of the time for flushing at exit: a long delay needs up to seven new queues.
+constexpr std::chrono::seconds exit_submit_time{4};
+
+/// The listener belongs to the core, which goes on submitting after its last handle is gone.
+struct blocking_work_queue_core : detail::work_queue_core {
+    using work_queue_core::work_queue_core;
+    std::shared_ptr<detail::exit_listener> at_exit;
+};
+
+/// Waits for the confirms of the tasks that have been started so far. The work queue stays open,
+/// because other threads may still use it.
+void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owner,
+                    const std::weak_ptr<detail::work_queue_core>& weak_core,
+                    time_point flush_deadline) {
+    const auto owner = weak_owner.lock();
+    if (!owner || owner->context->loop.is_entered())
+        return;
+    const detail::shared_loop::visit locked{owner->context->loop};
+    const auto core = weak_core.lock();
+    const time_point deadline = flush_deadline + exit_submit_time;
+    detail::call_id last = core ? core->last_unconfirmed() : 0;
+    while (last != 0 && std::chrono::steady_clock::now() < deadline) {
+        const detail::shared_loop::wait waiting{owner->context->loop};
+        core->wait_progress(0,
+                            [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
+        waiting.until(deadline, /*is_stoppable=*/false);
+        last = core->last_unconfirmed(last);
+    }
+}
+
 } // namespace
 
 template <class Result>
@@ -86,10 +116,13 @@ work_queue work_queue::open(const client& on, std::string_view name,
                             const work_queue_options& options) {
     const auto owner = on.shared_state();
     detail::blocking_call locked{owner, until_it_ends};
-    const auto core = std::make_shared<detail::work_queue_core>(owner->held.core(), name, options);
-    detail::handle opened{core, owner->held.guard()};
+    const auto core = std::make_shared<blocking_work_queue_core>(owner->held.core(), name, options);
+    detail::handle<detail::work_queue_core> opened{core, owner->held.guard()};
     locked.demand("a work queue to open", *core,
                   std::bind_front(&detail::work_queue_core::open, core), [](const task_result&) {});
+    core->at_exit = std::make_shared<detail::exit_listener>(
+        std::bind_front(submit_at_exit, std::weak_ptr{owner}, core->weak_from_this()));
+    detail::notify_at_exit(core->at_exit);
     work_queue result;
     result.state_ = detail::make_blocking_state<state>(owner, std::move(opened));
     return result;

@@ -6,7 +6,10 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <set>
 #include <thread>
+
+#include <taskwire/work_queue.hpp>
 
 #include "played.hpp"
 #include "tls_identity.hpp"
@@ -87,6 +90,40 @@ TEST_CASE("std::exit writes the tasks behind a large one, before its round trip"
     CHECK(far.expect_message().body == "last");
     far.hang_up();
     CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("std::exit submits the tasks that still need a delay queue or a reply queue" *
+          doctest::test_suite("work-queue")) {
+    bool keeps_handle = true;
+    SUBCASE("while the work queue is open") {}
+    SUBCASE("after its last handle is gone") {
+        keeps_handle = false;
+    }
+    const char* const variable = std::getenv("AMQP_URL");
+    const std::string url = variable != nullptr ? variable : "AMQP_URL is not set";
+    const std::string name = "exit-" + detail::task_format::uuid_source{}.next();
+    const auto child = start_child([&] {
+        const blocking::client client{url};
+        auto tasks = blocking::work_queue::open(client, name, {.create = true});
+        static_cast<void>(tasks.start_submit("delayed", {.delay = 1s}));
+        static_cast<void>(tasks.start_call("called"));
+        if (!keeps_handle)
+            tasks = {};
+        std::exit(0);
+    });
+    REQUIRE(status_of(child) == 0);
+
+    const blocking::client client{url};
+    const auto worker = client.open_consumer(name, {.no_ack = true});
+    std::set<std::string> queues{name, name + ".failed", name + ".retry.1000"};
+    for (std::set<std::string> expected{"called", "delayed"}; !expected.empty();) {
+        const auto task = worker.next_within(20s).value();
+        CHECK(expected.erase(std::string{task.body()}) == 1);
+        queues.emplace(task.properties().reply_to.value_or(name));
+    }
+    worker.close();
+    for (const std::string& each : queues)
+        client.request(spec::queue::delete_{.queue = each});
 }
 
 TEST_CASE("std::exit waits for a round trip behind the last acknowledgement") {

@@ -79,7 +79,7 @@ void throw_unusable_handle(bool is_empty) {
 
 namespace {
 
-/// For all listeners together.
+/// For all listeners together. A work queue with unconfirmed tasks can take longer.
 constexpr std::chrono::seconds exit_time_max{1};
 
 struct exit_listeners {

@@ -88,6 +88,16 @@ bool work_queue_core::is_overfull() const {
            (tasks_.size() > 1 && unconfirmed_bytes_ > options_.unconfirmed_bytes_max);
 }
 
+call_id work_queue_core::last_unconfirmed(call_id last) {
+    for (auto each = tasks_.find_after(last); each != tasks_.begin();) {
+        const auto& [number, task] = *--each;
+        if (task.arrived != arrival::confirmed && !task.request.blocks_thread &&
+            task.request.operation != task_request::kind::open)
+            return number;
+    }
+    return 0;
+}
+
 // --- steps
 
 void work_queue_core::advance() {
