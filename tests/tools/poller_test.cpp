@@ -230,6 +230,23 @@ TEST_SUITE("poller") {
         }
     }
 
+    TEST_CASE("counts again after half of a batch, because another worker may have the rest") {
+        fixture at(with_slots(1, 100));
+        at.deliver("a");
+        const auto half = at.answer_polls({100}).one<action::fetch>();
+        for (std::size_t left = half.count; left > 0; --left)
+            at.deliver(origin{}, task_facts{});
+        at.tasks.on_fetched(half, std::nullopt, at.now);
+        REQUIRE(at.read().has_no<action::fetch>());
+        SUBCASE("and goes on if it is there") {
+            CHECK(at.answer_polls({50}).one<action::fetch>().count == 25);
+        }
+        SUBCASE("and starts on time if it is gone") {
+            CHECK(at.answer_polls({0}).has_no<action::fetch>());
+            CHECK(at.after(1s).answer_polls({0}).one<action::run>().batch.size() == 50);
+        }
+    }
+
     TEST_CASE("uses no temporary consumer on an auto-delete queue that has no other") {
         auto options = with_slots(1, 100);
         options.weights = {1, 1};

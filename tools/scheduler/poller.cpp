@@ -128,8 +128,11 @@ time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uin
     else if (!asked.is_probe)
         set_ready(of, saturating_sub(of.ready.value_or(0), asked.count), now);
     const bool is_estimate = asked.uses_consumer && answered.tasks_left == 0;
-    if (options_.is_strict && is_estimate && of.ready < options_.batch_size)
-        of.ready.reset(); // it is polled before a lower queue is served
+    // Poll before serving a lower queue, and before fetching the half that was left for others:
+    // a consumer that comes too late keeps its batch waiting for new tasks.
+    const bool needs_count = options_.is_strict || (options_.batch_size > 1 && asked.count > 1);
+    if (needs_count && is_estimate && of.ready < options_.batch_size)
+        of.ready.reset();
     if (asked.count > 1 && answered.tasks_left == asked.count)
         of.bulk_allowed_at = now + bulk_pause;
     return answered.sent_at;
