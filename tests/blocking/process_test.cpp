@@ -114,6 +114,8 @@ TEST_CASE("std::exit submits the tasks that still need a delay queue or a reply 
     REQUIRE(status_of(child) == 0);
 
     const blocking::client client{url};
+    CHECK_NOTHROW(
+        client.request(spec::queue::declare{.queue = name + ".retry.1000", .passive = true}));
     const auto worker = client.open_consumer(name, {.no_ack = true});
     std::set<std::string> queues{name, name + ".failed", name + ".retry.1000"};
     for (std::set<std::string> expected{"called", "delayed"}; !expected.empty();) {

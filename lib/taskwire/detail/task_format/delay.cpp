@@ -6,8 +6,10 @@ namespace taskwire::detail::task_format {
 
 const std::vector<std::chrono::milliseconds>& delay_queue_times() {
     using namespace std::chrono_literals;
-    static const std::vector<std::chrono::milliseconds> times{1s, 10s, 1min, 10min, 1h, 6h, 24h};
-    return times;
+    // Never destroyed, because tasks are still submitted while the process exits.
+    static const auto* const times =
+        new std::vector<std::chrono::milliseconds>{1s, 10s, 1min, 10min, 1h, 6h, 24h};
+    return *times;
 }
 
 std::vector<std::chrono::milliseconds>
