@@ -69,6 +69,24 @@ doctest::Approx about(double value) {
     return doctest::Approx(value).epsilon(0.03);
 }
 
+/// A worker that has counted `ready` tasks behind its first, and has run a batch of ten. It holds
+/// the first task of its next batch, and has sent a poll.
+struct end_of_burst : fixture {
+    explicit end_of_burst(std::uint32_t ready, std::chrono::milliseconds run_time = 10ms)
+        : fixture({.batch_size = 10, .prefetch = 10, .batch_wait = 10min}) {
+        receive_burst(ready, run_time);
+    }
+    void receive_burst(std::uint32_t ready, std::chrono::milliseconds run_time = 10ms) {
+        const delivery_number first = deliver("first");
+        const auto rest = answer_polls({ready}).one<action::fetch>();
+        REQUIRE(rest.count == 9);
+        for (std::size_t left = rest.count; left > 0; --left)
+            deliver(origin{}, task_facts{});
+        tasks.on_fetched(rest, std::nullopt, now);
+        after(run_time).end(first).deliver("next");
+    }
+};
+
 } // namespace
 
 TEST_SUITE("weights") {
@@ -245,6 +263,50 @@ TEST_SUITE("poller") {
             CHECK(at.answer_polls({0}).has_no<action::fetch>());
             CHECK(at.after(1s).answer_polls({0}).one<action::run>().batch.size() == 50);
         }
+    }
+
+    TEST_CASE("starts a batch that other workers have split when the burst ends") {
+        end_of_burst at(29);
+        SUBCASE("with its own part") {
+            CHECK(at.answer_polls({0}).after(499ms).answer_polls({0}).has_no<action::run>());
+            CHECK(at.after(1ms).all<action::run>().size() == 1);
+        }
+        SUBCASE("with the tasks that are left, and lets the next partial batch wait") {
+            at.answer_polls({2}).after(500ms).answer_polls({2});
+            at.answer_fetch("x", 1);
+            at.answer_fetch("y", 0);
+            const auto part = at.one<action::run>();
+            CHECK(part.batch.size() == 2);
+            at.after(10ms).end(part.task).deliver("z");
+            CHECK(at.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
+        }
+        SUBCASE("but not while new tasks are filling it") {
+            for (std::uint32_t ready = 0; ready < 9; ++ready) {
+                CHECK(at.answer_polls({ready}).actions.empty());
+                at.after(400ms);
+            }
+        }
+    }
+
+    TEST_CASE("leaves a split batch for the next burst if bursts repeat within the batch wait") {
+        for (const auto& [pause, run_count] : {std::pair(9min, 0U), {11min, 1U}}) {
+            end_of_burst at(29);
+            at.end(at.answer_polls({0}).after(500ms).answer_polls({0}).one<action::run>().task);
+            at.after(pause);
+            at.receive_burst(29);
+            at.answer_polls({0}).after(500ms).answer_polls({0});
+            CHECK(at.all<action::run>().size() == run_count);
+        }
+    }
+
+    TEST_CASE("lets the rest of a burst wait if no other worker has taken tasks") {
+        end_of_burst at(18);
+        CHECK(at.answer_polls({8}).after(9min).answer_polls({8}).actions.empty());
+    }
+
+    TEST_CASE("lets a partial batch wait after a long run, whatever it has counted before") {
+        end_of_burst at(29, 1s);
+        CHECK(at.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
     }
 
     TEST_CASE("uses no temporary consumer on an auto-delete queue that has no other") {

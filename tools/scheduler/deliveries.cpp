@@ -19,6 +19,7 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
     added.facts.identity.queue = from.queue;
     added.claim = by;
     ++queues_[from.queue].delayed_count; // its first state
+    queues_[from.queue].splits.on_delivery(now);
     poller_.on_delivery(from, now);
     const std::optional<std::size_t> credit =
         from.consumer ? consumers_.on_delivery(*from.consumer) : unlimited;

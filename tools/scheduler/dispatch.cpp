@@ -164,7 +164,9 @@ time_point scheduler::batch_due_at(const task& first) const {
     const bool has_waited =
         (is_fetched && consumers_of(queues_[first.queue()].access).count == 0) ||
         !may_share_run(first);
-    return has_waited ? since : since + room_.batch_wait;
+    if (has_waited)
+        return since;
+    return std::min(since + room_.batch_wait, queues_[first.queue()].splits.due_at(since));
 }
 
 std::uint64_t scheduler::task_limit() const {

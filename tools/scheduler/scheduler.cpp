@@ -24,7 +24,8 @@ scheduler::scheduler(const scheduler_options& options)
       leases_(options.lease_time, actions_),
       acks_(options, actions_),
       history_(options, consumers_.size()),
-      queues_(options.queue_count(), {breaker(options.breaker_threshold)}),
+      queues_(options.queue_count(),
+              {breaker(options.breaker_threshold), split_batch_detector(options)}),
       room_{.batch_wait = options.batch_wait,
             .queues = std::vector<queue_capacity>(options.queue_count())} {}
 
@@ -191,8 +192,10 @@ void scheduler::on_polled(std::size_t queue, const std::optional<queue_counts>& 
                           time_point now) {
     now_ = now;
     const time_point asked_at = poller_.on_polled(queue, counts, now);
-    if (counts)
+    if (counts) {
         history_.on_answer(queue, asked_at);
+        queues_[queue].splits.on_count(counts->ready, now);
+    }
     update();
 }
 
@@ -201,8 +204,10 @@ void scheduler::on_fetched(const action::fetch& request, std::optional<std::uint
     now_ = now;
     const time_point asked_at = poller_.on_fetched(request, ready, now);
     queues_[request.queue].search.set_fetching(false);
-    if (ready && !request.is_probe)
+    if (ready && !request.is_probe) {
         history_.on_answer(request.queue, asked_at);
+        queues_[request.queue].splits.on_count(*ready, now);
+    }
     update();
 }
 

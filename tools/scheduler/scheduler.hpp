@@ -11,6 +11,7 @@
 #include <scheduler/redelivery_search.hpp>
 #include <scheduler/shared_limiter.hpp>
 #include <scheduler/slots.hpp>
+#include <scheduler/split_batch_detector.hpp>
 #include <scheduler/task.hpp>
 #include <scheduler/task_history.hpp>
 
@@ -163,6 +164,7 @@ class scheduler {
 
     struct queue_state {
         breaker failures;
+        split_batch_detector splits;
         queue_access access = {};
         std::deque<delivery_number> waiting = {};
         std::size_t delayed_count = 0; // including those that are being postponed
