@@ -8,7 +8,7 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
     chaos.cluster_calls broker.hosted)
 set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
-    worker-shared_limits
+    worker-shared_limits blocking.slow-exit
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
     worker-status worker-stay_open worker-supply worker-company manual.recipes
     worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys
@@ -17,7 +17,7 @@ set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests worker-secrets
     lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
-    worker-shared_limits
+    worker-shared_limits blocking.slow-exit
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease worker-lost_results
     worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
     worker-steering worker-stop_matrix worker-supply worker-side_jobs worker-cron broker.fault away)

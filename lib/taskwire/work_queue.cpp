@@ -1,5 +1,6 @@
 #include <taskwire/work_queue.hpp>
 
+#include <algorithm>
 #include <functional>
 
 #include <taskwire/detail/blocking_member.hpp>
@@ -24,8 +25,12 @@ namespace {
 /// The core keeps the deadlines: it knows what has become of the task.
 constexpr auto until_it_ends = std::chrono::milliseconds::max();
 
-/// On top of the time for flushing at exit: a long delay needs up to seven new queues.
-constexpr std::chrono::seconds exit_submit_time{4};
+/// An exit waits for unconfirmed tasks until the connection has had no traffic for this long.
+constexpr std::chrono::seconds exit_silence_max{4};
+/// Bodies leave the buffers of the kernel or a tunnel unseen, so they get time for a slow link.
+constexpr std::size_t slow_link_bytes_per_second = 32'000;
+/// The traffic may be only heartbeats, or that of other threads.
+constexpr std::chrono::seconds exit_submit_time_max{30};
 
 /// The listener belongs to the core, which goes on submitting after its last handle is gone.
 struct blocking_work_queue_core : detail::work_queue_core {
@@ -43,9 +48,17 @@ void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owne
         return;
     const detail::shared_loop::visit locked{owner->context->loop};
     const auto core = weak_core.lock();
-    const time_point deadline = flush_deadline + exit_submit_time;
+    const detail::client_core& client = *owner->held.core();
+    time_point active_at = flush_deadline;
     detail::call_id last = core ? core->last_unconfirmed() : 0;
-    while (last != 0 && std::chrono::steady_clock::now() < deadline) {
+    while (last != 0) {
+        active_at = std::max(active_at, client.last_traffic_at());
+        const std::size_t buffered = client.is_connected() ? core->unconfirmed_bytes() : 0;
+        const std::chrono::seconds send_time(buffered / slow_link_bytes_per_second);
+        const time_point deadline = std::min(active_at + send_time + exit_silence_max,
+                                             flush_deadline + exit_submit_time_max);
+        if (detail::now() >= deadline)
+            return;
         const detail::shared_loop::wait waiting{owner->context->loop};
         core->wait_progress(0,
                             [ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });

@@ -9,6 +9,8 @@ target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted
 taskwire_add_test(blocking.scripted fast CERTIFICATES COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
     taskwire_add_test(blocking.process fast CERTIFICATES COMMAND blocking_test --test-suite=process)
+    taskwire_add_test(blocking.slow-exit default MAIN_SUITE
+        COMMAND blocking_test --test-suite=slow-exit)
 endif()
 
 if(NOT TASKWIRE_LIBRARY_TESTS_ONLY)

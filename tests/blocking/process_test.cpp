@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <set>
 #include <thread>
+#include <vector>
 
 #include <taskwire/work_queue.hpp>
 
@@ -126,6 +127,49 @@ TEST_CASE("std::exit submits the tasks that still need a delay queue or a reply 
     worker.close();
     for (const std::string& each : queues)
         client.request(spec::queue::delete_{.queue = each});
+}
+
+TEST_CASE("std::exit waits for a started task as long as the broker answers" *
+          doctest::test_suite("slow-exit")) {
+    std::vector<std::string> bodies{"a", "b", "c"};
+    std::vector<std::chrono::seconds> confirm_delays;
+    bool hangs_up = false;
+    SUBCASE("even if that takes more than five seconds") {
+        confirm_delays = {2s, 2s, 2s};
+    }
+    SUBCASE("or a large body may still be on its way") {
+        bodies = {std::string(400'000, 'x')};
+        confirm_delays = {6s};
+    }
+    SUBCASE("but not for a silent broker") {}
+    SUBCASE("nor for a large body without a connection") {
+        bodies.emplace_back(1'000'000, 'x');
+        hangs_up = true;
+    }
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port())};
+        const auto tasks = blocking::work_queue::open(client, "q");
+        for (const std::string& each : bodies)
+            static_cast<void>(tasks.start_submit(each));
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    const auto side = far.open_channel();
+    far.expect<spec::queue::declare>();
+    far.send(side, spec::queue::declare_ok{"q"});
+    far.expect<spec::channel::close>();
+    far.send(side, spec::channel::close_ok{});
+    played::accept_publisher(far);
+    const auto channel = far.expect_message().channel;
+    if (hangs_up)
+        far.hang_up();
+    for (std::uint64_t sequence = 0; const auto delay : confirm_delays) {
+        REQUIRE_FALSE(far.is_left_within(delay));
+        far.send(channel, basic::ack{++sequence});
+    }
+    CHECK(status_of(child) == 0);
 }
 
 TEST_CASE("std::exit waits for a round trip behind the last acknowledgement") {

@@ -82,6 +82,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void hold_input_up(bool on);
 
     counters read_counters() const;
+    time_point last_traffic_at() const { return moved_at_; }
     const proto::connection& machine() const { return machine_; }
     /// The socket is closed, and all waiting handlers were completed.
     bool is_finished() const { return state_ == state::finished; }

@@ -37,6 +37,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;
+    std::size_t unconfirmed_bytes() const { return unconfirmed_bytes_; }
     /// The newest task up to `last` that has neither a confirm nor a thread that waits in `submit`
     /// or `call`; 0 if there is none.
     call_id last_unconfirmed(call_id last = std::numeric_limits<call_id>::max());
