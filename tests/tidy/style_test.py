@@ -36,6 +36,11 @@ def files_of(root):
                 yield each
 
 
+def is_continuation(text):
+    """True if the text starts inside a parameter list, or with a constructor's initializers."""
+    return text.count(")") > text.count("(") or text.lstrip().startswith(": ")
+
+
 def function_lengths(lines):
     """Yields (first line, length) of blocks that look like function bodies."""
     for number, line in enumerate(lines):
@@ -44,7 +49,7 @@ def function_lengths(lines):
         if NOT_A_FUNCTION.search(line):
             continue
         begin = number
-        while begin > 0 and (text := "".join(lines[begin:number + 1])).count(")") > text.count("("):
+        while begin > 0 and is_continuation("".join(lines[begin:number + 1])):
             begin -= 1
         indent = len(lines[begin]) - len(lines[begin].lstrip())
         closing = re.compile(r"^ {%d}\}" % indent)

@@ -88,11 +88,7 @@ class task_world {
             all_.tell("a queue", describe_traits(each));
         host_ = std::make_unique<tasks::broker>(all_.time, *book_, site);
         limits_ = std::make_unique<tasks::shared_limits>(all_, *host_, limits);
-        std::vector<std::string> rungs;
-        for (const auto each : tools::with_delay_queue_times(scheduling.retries.delays.times)) {
-            rungs.push_back(tasks::rung_of(each));
-            host_->declare(rungs.back(), each);
-        }
+        const auto rungs = declare_delay_queues();
         workers_.resize(roll.between(1, 3));
         for (std::size_t number = 0; number < workers_.size(); ++number)
             start(number);
@@ -132,6 +128,16 @@ class task_world {
     }
 
   private:
+    std::vector<std::string> declare_delay_queues() {
+        const auto& retry_times = options_.scheduling.retries.delays.times;
+        std::vector<std::string> names;
+        for (const auto each : tools::with_delay_queue_times(retry_times)) {
+            names.push_back(tasks::rung_of(each));
+            host_->declare(names.back(), each);
+        }
+        return names;
+    }
+
     bool is_peace() const { return fault_count_ == 0 || has_stops_only_; }
     /// Workers that poll never run out of events.
     bool is_at_rest() const {
