@@ -2,6 +2,7 @@
 #include <taskwire/blocking.hpp>
 
 #include <functional>
+#include <vector>
 
 #include <taskwire/channel.hpp>
 #include <taskwire/detail/blocking_states.hpp>
@@ -18,7 +19,34 @@ using detail::require_state;
 using detail::rpc_core;
 using detail::shared_loop;
 
-struct client::state : detail::blocking_owner {
+namespace {
+
+/// The clients that were open when `std::exit` was called. Only the exiting thread uses them.
+struct exiting_clients {
+    std::vector<std::weak_ptr<const detail::blocking_owner>> all;
+};
+
+/// `std::exit` does not destroy a local client, so its threads would go on to use destroyed error
+/// categories. This ends them after the program's static objects, which may still need the client,
+/// and before the categories: see `category_keeper`.
+struct thread_stopper {
+    ~thread_stopper() {
+        const detail::cancellation_deferred uninterrupted;
+        for (const auto& each : detail::per_process<exiting_clients>().all)
+            if (const auto owner = each.lock()) {
+                owner->context->callbacks.finish(detail::now(), /*may_abandon=*/true);
+                owner->context->loop.end_deputy();
+            }
+    }
+};
+#if defined(__GNUC__)
+[[gnu::init_priority(102)]]
+#endif
+const thread_stopper threads_stopped;
+
+} // namespace
+
+struct client::state : detail::blocking_owner, std::enable_shared_from_this<state> {
     explicit state(const timing& times)
         : blocking_owner{{std::make_shared<detail::blocking_context>(times)}} {}
     ~state() {
@@ -48,6 +76,7 @@ struct client::state : detail::blocking_owner {
         is_exiting = true;
         if (context->loop.is_entered())
             return;
+        detail::per_process<exiting_clients>().all.emplace_back(weak_from_this());
         const shared_loop::visit locked{context->loop};
         context->loop.stop_lingering();
         const shared_loop::wait waiting{context->loop};

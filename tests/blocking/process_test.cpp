@@ -31,6 +31,13 @@ constexpr bool has_thread_sanitizer = false;
 std::optional<blocking::client> global_client;
 std::optional<blocking::batch> global_batch;
 
+/// A destructor function runs after the destructors of all static objects.
+void (*at_end_of_exit)() = nullptr;
+[[gnu::destructor]] void end_of_exit() {
+    if (at_end_of_exit != nullptr)
+        at_end_of_exit();
+}
+
 /// Runs a program in a child process, which ends by `std::exit`, or by SIGALRM if it hangs.
 template <class Program>
 pid_t start_child(Program program) {
@@ -45,9 +52,9 @@ pid_t start_child(Program program) {
     std::exit(0);
 }
 
-int status_of(pid_t child) {
+int status_of(pid_t child, int options = 0) {
     int status = -1;
-    ::waitpid(child, &status, 0);
+    ::waitpid(child, &status, options);
     return status;
 }
 
@@ -169,6 +176,29 @@ TEST_CASE("std::exit waits for a started task as long as the broker answers" *
         REQUIRE_FALSE(far.is_left_within(delay));
         far.send(channel, basic::ack{++sequence});
     }
+    CHECK(status_of(child) == 0);
+}
+
+TEST_CASE("std::exit stops a client's threads before it destroys the error categories") {
+    server listener;
+    const auto child = start_child([&] {
+        auto options = options_at(listener.port());
+        options.on_event = [](const any_client_event& event) {
+            if (std::holds_alternative<client_event::lost>(event))
+                std::_Exit(1);
+        };
+        const blocking::client client{options};
+        at_end_of_exit = [] {
+            std::raise(SIGSTOP);
+            std::this_thread::sleep_for(300ms); // in which nothing must happen
+        };
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    REQUIRE(WIFSTOPPED(status_of(child, WUNTRACED)));
+    far.hang_up();
+    ::kill(child, SIGCONT);
     CHECK(status_of(child) == 0);
 }
 

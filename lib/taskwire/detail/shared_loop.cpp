@@ -57,7 +57,7 @@ shared_loop::shared_loop(std::chrono::milliseconds linger)
     thread_ = std::thread{[this] { deputise(); }};
 }
 
-void shared_loop::shut_down() {
+void shared_loop::end_deputy() {
     if (!thread_.joinable())
         return;
     const own_handler_cache cache;
@@ -65,6 +65,13 @@ void shared_loop::shut_down() {
     end_wait(deputy_);
     unlock();
     thread_.join();
+}
+
+void shared_loop::shut_down() {
+    if (!work_.owns_work())
+        return;
+    end_deputy();
+    const own_handler_cache cache;
     work_.reset();
     // Handlers own sockets, which need the reactor's services; destroying one may queue another.
     lock();
@@ -297,6 +304,7 @@ void shared_loop::deputise() {
             sleep(deputy_); // until a visit ends
         }
     }
+    pass_lead_on();
     unlock();
 }
 

@@ -48,6 +48,8 @@ class shared_loop {
     explicit shared_loop(std::chrono::milliseconds linger);
     ~shared_loop() { shut_down(); }
 
+    /// From now on only calls run the loop. Not for a thread that `is_entered`.
+    void end_deputy();
     /// Ends the deputy and destroys all handlers. No call may be waiting.
     void shut_down();
 
