@@ -32,6 +32,24 @@ constexpr std::chrono::milliseconds return_pause_last{20};
 constexpr std::chrono::seconds return_time_max{1};
 constexpr int silence_count_max_unasked = 10; // if it does not tell the number of messages
 
+/// Polls a queue's counts on one channel. False if they do not meet the condition in time.
+template <class Condition>
+asio::awaitable<bool> await_counts(client on, std::string queue,
+                                   std::chrono::milliseconds first_pause, Condition condition) {
+    asio::steady_timer pause(on.get_executor());
+    proto::growing_pause backoff(first_pause, return_pause_last);
+    const auto end = std::chrono::steady_clock::now() + return_time_max;
+    const channel temporary = co_await on.open_channel();
+    queue_counts counts = co_await read_queue_counts(temporary, queue);
+    while (!condition(counts) && std::chrono::steady_clock::now() < end) {
+        pause.expires_after(backoff.next());
+        co_await pause.async_wait(asio::use_awaitable);
+        counts = co_await read_queue_counts(temporary, queue);
+    }
+    co_await temporary.close();
+    co_return condition(counts);
+}
+
 } // namespace
 
 queue_reader::queue_reader(client on, std::string queue)
@@ -304,16 +322,10 @@ asio::awaitable<bool> queue_reader::close(bool may_have_workers) {
 /// A quorum queue counts our consumers until it has applied their acknowledgements. A run that
 /// follows at once would take them for another reader.
 asio::awaitable<void> queue_reader::await_no_consumer() {
-    asio::steady_timer pause(client_.get_executor());
-    const auto end = std::chrono::steady_clock::now() + return_time_max;
+    const auto is_unused = [](const queue_counts& now) { return now.consumers == 0; };
     try {
-        while (may_ask_ && std::chrono::steady_clock::now() < end) {
-            const auto counts = co_await read_counts(client_, queue_);
-            if (!counts || counts->consumers == 0)
-                break;
-            pause.expires_after(return_pause_last);
-            co_await pause.async_wait(asio::use_awaitable);
-        }
+        if (may_ask_)
+            co_await await_counts(client_, queue_, return_pause_last, is_unused);
     } catch (const error&) { // the connection is lost, and our consumers with it
         co_return;
     }
@@ -321,17 +333,15 @@ asio::awaitable<void> queue_reader::await_no_consumer() {
 
 /// False if it waits in vain: somebody takes them, or the broker does not tell.
 asio::awaitable<bool> queue_reader::await_ready(std::uint32_t count) {
-    asio::steady_timer pause(client_.get_executor());
-    proto::growing_pause backoff(return_pause_first, return_pause_last);
-    const auto end = std::chrono::steady_clock::now() + return_time_max;
-    while (std::chrono::steady_clock::now() < end) {
-        const auto ready = co_await count_now();
-        if (!ready || *ready >= count)
-            co_return ready.has_value();
-        pause.expires_after(backoff.next());
-        co_await pause.async_wait(asio::use_awaitable);
+    const auto has_all = [count](const queue_counts& now) { return now.ready >= count; };
+    bool are_back = false;
+    try {
+        if (may_ask_)
+            are_back = co_await await_counts(client_, queue_, return_pause_first, has_all);
+    } catch (const error& fault) {
+        may_ask_ = is_missing(fault); // otherwise the connection is lost
     }
-    co_return false;
+    co_return are_back;
 }
 
 asio::awaitable<std::optional<std::uint32_t>> queue_reader::count_now() {
