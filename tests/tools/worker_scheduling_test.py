@@ -325,13 +325,17 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
     def test_a_queue_without_a_leader_costs_the_other_no_connection(self):
         self.fill(self.queue, ["slow"])
         self.fill(self.other, ["later"])
-        worker = self.start("--strict", *self.both, "--shell",
+        worker = self.start("-vv", "--strict", *self.both, "--shell",
                             f'{self.record}; [ $(wc -l <{self.ledger}) != 1 ] || {{ {self.gate.shell()}; }}')
         self.gate.await_begun()
         self.member("stop", self.other)
         self.gate.let_go()
         said = self.hear(worker, "trying again")
         self.assertIn(self.other, said)
+        # The fetch for federation comes next, and a task that crosses its cancel is redelivered; see
+        # tests/everyday/known-failures. The next poll shows that it is over.
+        while "poll queue 1" not in said.partition("fetch 1 from queue 1")[2]:
+            said += self.hear(worker, "\n")
         self.fill(self.queue, range(20))
         self.until_runs(21, self.queue)
         self.member("restart", self.other)
@@ -339,7 +343,7 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         said += self.stop(worker)
         self.assertNotIn("connection lost", said)
         self.assertNotIn(f"queue '{self.queue}' is back", said)
-        self.assertEqual({flag for _, flag, _ in self.runs()}, {"0"})
+        self.assertEqual([run for run in self.runs() if run[1] != "0"], [])
 
     def test_a_fetched_task_outlasts_the_consumer_timeout(self):
         if self.version < (4, 3):
