@@ -12,5 +12,4 @@ add_executable(test_captures
 target_link_libraries(test_captures PRIVATE taskwire_test_support nlohmann_json::nlohmann_json)
 target_compile_definitions(test_captures PRIVATE
     TASKWIRE_CAPTURES_DIR="${CMAKE_CURRENT_SOURCE_DIR}/../data/captures")
-# With TSan it needs about eight minutes of CPU time, on a core that it shares.
-taskwire_add_test(captures default COMMAND test_captures PROPERTIES TIMEOUT 1800)
+taskwire_add_test(captures default COMMAND test_captures)
