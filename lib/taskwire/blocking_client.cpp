@@ -73,15 +73,21 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     /// Writes the acknowledgements and messages that linger, and waits until the broker has read
     /// them. The client stays open: closing it would throw in the program's other threads.
     void on_exit(time_point deadline) {
-        is_exiting = true;
+        const bool is_repeated = is_exiting.exchange(true);
         if (context->loop.is_entered())
             return;
-        detail::per_process<exiting_clients>().all.emplace_back(weak_from_this());
+        if (!is_repeated)
+            detail::per_process<exiting_clients>().all.emplace_back(weak_from_this());
         const shared_loop::visit locked{context->loop};
+        context->repeat_after_late_call(exit_listener());
         context->loop.stop_lingering();
         const shared_loop::wait waiting{context->loop};
         core().wait_written([ticket = waiting.get_ticket()](const failure&) { ticket.redeem(); });
         waiting.until(deadline, /*is_stoppable=*/false);
+    }
+
+    std::shared_ptr<detail::exit_listener> exit_listener() {
+        return {shared_from_this(), &at_exit};
     }
 
     template <class Take>
@@ -153,7 +159,7 @@ client::client(const client_options& options, const timing& times)
     if (fault)
         throw error{fault};
     state_->is_open = true;
-    detail::notify_at_exit(std::shared_ptr<detail::exit_listener>{state_, &state_->at_exit});
+    detail::notify_at_exit(state_->exit_listener());
 }
 
 std::shared_ptr<const detail::blocking_owner> client::shared_state() const {

@@ -41,16 +41,19 @@ struct blocking_work_queue_core : detail::work_queue_core {
 /// Waits for the confirms of the tasks that have been started so far. The work queue stays open,
 /// because other threads may still use it.
 void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owner,
-                    const std::weak_ptr<detail::work_queue_core>& weak_core,
+                    const std::weak_ptr<blocking_work_queue_core>& weak_core,
                     time_point flush_deadline) {
     const auto owner = weak_owner.lock();
     if (!owner || owner->context->loop.is_entered())
         return;
     const detail::shared_loop::visit locked{owner->context->loop};
     const auto core = weak_core.lock();
+    if (!core)
+        return;
+    owner->context->repeat_after_late_call(core->at_exit);
     const detail::client_core& client = *owner->held.core();
     time_point active_at = flush_deadline;
-    detail::call_id last = core ? core->last_unconfirmed() : 0;
+    detail::call_id last = core->last_unconfirmed();
     while (last != 0) {
         active_at = std::max(active_at, client.last_traffic_at());
         const std::size_t buffered = client.is_connected() ? core->unconfirmed_bytes() : 0;
@@ -134,7 +137,7 @@ work_queue work_queue::open(const client& on, std::string_view name,
     locked.demand("a work queue to open", *core,
                   std::bind_front(&detail::work_queue_core::open, core), [](const task_result&) {});
     core->at_exit = std::make_shared<detail::exit_listener>(
-        std::bind_front(submit_at_exit, std::weak_ptr{owner}, core->weak_from_this()));
+        std::bind_front(submit_at_exit, std::weak_ptr{owner}, std::weak_ptr{core}));
     detail::notify_at_exit(core->at_exit);
     work_queue result;
     result.state_ = detail::make_blocking_state<state>(owner, std::move(opened));

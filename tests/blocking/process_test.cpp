@@ -31,6 +31,15 @@ constexpr bool has_thread_sanitizer = false;
 std::optional<blocking::client> global_client;
 std::optional<blocking::batch> global_batch;
 
+/// It is older than any client, so it is destroyed after the library's exit handler has run.
+struct static_object {
+    ~static_object() {
+        if (on_destruction)
+            on_destruction();
+    }
+    std::function<void()> on_destruction;
+} global_object;
+
 /// A destructor function runs after the destructors of all static objects.
 void (*at_end_of_exit)() = nullptr;
 [[gnu::destructor]] void end_of_exit() {
@@ -77,6 +86,27 @@ TEST_CASE("std::exit writes the messages that linger") {
     CHECK(status_of(child) == 0);
 }
 
+TEST_CASE("std::exit makes another round trip behind the message of a static destructor") {
+    server listener;
+    const auto child = start_child([&] {
+        const blocking::client client{options_at(listener.port()), no_deputy};
+        const blocking::batch batch{client.open_publisher()};
+        batch.publish({}, {}, "early");
+        global_object.on_destruction = [&] { batch.publish({}, {}, "late"); };
+        std::exit(0);
+    });
+    auto far = listener.accept();
+    far.open();
+    played::accept_publisher(far);
+    for (const std::string_view body : {"early", "late"}) {
+        const auto message = far.expect_message();
+        CHECK(message.body == body);
+        far.expect<basic::cancel>();
+        far.send(message.channel, basic::cancel_ok{"amq.taskwire-round-trip"});
+    }
+    CHECK(status_of(child) == 0);
+}
+
 TEST_CASE("std::exit writes the tasks behind a large one, before its round trip") {
     server listener;
     const auto child = start_child([&] {
@@ -103,9 +133,13 @@ TEST_CASE("std::exit writes the tasks behind a large one, before its round trip"
 TEST_CASE("std::exit submits the tasks that still need a delay queue or a reply queue" *
           doctest::test_suite("work-queue")) {
     bool keeps_handle = true;
+    bool is_late = false;
     SUBCASE("while the work queue is open") {}
     SUBCASE("after its last handle is gone") {
         keeps_handle = false;
+    }
+    SUBCASE("that a static destructor starts") {
+        is_late = true;
     }
     const char* const variable = std::getenv("AMQP_URL");
     const std::string url = variable != nullptr ? variable : "AMQP_URL is not set";
@@ -113,8 +147,14 @@ TEST_CASE("std::exit submits the tasks that still need a delay queue or a reply 
     const auto child = start_child([&] {
         const blocking::client client{url};
         auto tasks = blocking::work_queue::open(client, name, {.create = true});
-        static_cast<void>(tasks.start_submit("delayed", {.delay = 1s}));
-        static_cast<void>(tasks.start_call("called"));
+        const auto start_tasks = [&] {
+            static_cast<void>(tasks.start_submit("delayed", {.delay = 1s}));
+            static_cast<void>(tasks.start_call("called"));
+        };
+        if (is_late)
+            global_object.on_destruction = start_tasks;
+        else
+            start_tasks();
         if (!keeps_handle)
             tasks = {};
         std::exit(0);
@@ -197,8 +237,15 @@ TEST_CASE("std::exit stops a client's threads before it destroys the error categ
     auto far = listener.accept();
     far.open();
     REQUIRE(WIFSTOPPED(status_of(child, WUNTRACED)));
-    far.hang_up();
-    ::kill(child, SIGCONT);
+    SUBCASE("so that no callback runs") {
+        far.hang_up();
+        ::kill(child, SIGCONT);
+    }
+    SUBCASE("and the broker gets no answer") {
+        far.send(0, spec::connection::close{320, "going down"});
+        ::kill(child, SIGCONT);
+        CHECK_FALSE(far.next_frame().has_value());
+    }
     CHECK(status_of(child) == 0);
 }
 

@@ -113,6 +113,7 @@ class blocking_call {
           visit_(loop_),
           longest_(within.value_or(scope_.context.call_timeout)) {
         loop_.pass_exception_on();
+        scope_.context.on_call();
     }
 
     template <class Core>

@@ -85,6 +85,16 @@ void blocking_context::shut_down(time_point deadline, bool is_exiting) {
     loop.shut_down();
 }
 
+void blocking_context::repeat_after_late_call(std::weak_ptr<exit_listener> listener) {
+    exiting_thread_ = std::this_thread::get_id();
+    past_exit_listeners_.push_back(std::move(listener));
+}
+
+void blocking_context::on_call_during_exit() {
+    if (std::this_thread::get_id() == exiting_thread_)
+        std::ranges::for_each(std::exchange(past_exit_listeners_, {}), notify_at_exit);
+}
+
 void blocking_context::request_stop() {
     if (loop.is_inside()) {
         loop.stop();

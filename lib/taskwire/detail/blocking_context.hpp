@@ -4,6 +4,8 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <thread>
+#include <vector>
 
 #include <taskwire/blocking.hpp>
 #include <taskwire/detail/callback_thread.hpp>
@@ -29,6 +31,15 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     /// Ends both threads and destroys all handlers. Queued callbacks may run until the deadline.
     void shut_down(time_point deadline, bool is_exiting);
 
+    /// For a running exit listener: it runs again if the exiting thread makes another call, as a
+    /// static destructor may. Calls of other threads do not prolong the exit. Needs the lock.
+    void repeat_after_late_call(std::weak_ptr<exit_listener> listener);
+    /// Needs the lock.
+    void on_call() {
+        if (!past_exit_listeners_.empty()) [[unlikely]]
+            on_call_during_exit();
+    }
+
     /// A callback's request takes effect when it returns, so what it does next is visible to the
     /// threads that stop.
     void request_stop();
@@ -51,12 +62,15 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
   private:
     class dial_executor;
 
+    void on_call_during_exit();
     void after_callback(const std::exception_ptr& thrown);
     void complete_credentials(std::error_code fault, const proto::credentials& fetched);
 
     proto::ring<credentials_callback> on_credentials_; ///< needs the loop's lock
     bool is_stop_pending_ = false;                     ///< only on the callback thread
     std::atomic<bool> is_shutting_down_ = false;
+    std::vector<std::weak_ptr<exit_listener>> past_exit_listeners_;
+    std::thread::id exiting_thread_;
 };
 
 } // namespace taskwire::detail

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 #include <taskwire/failure.hpp>
@@ -87,6 +88,9 @@ struct exit_listeners {
     std::vector<std::weak_ptr<exit_listener>> all;
 };
 
+/// This thread is exiting, and `run_exit_listeners` is no longer registered.
+thread_local bool has_run_exit_listeners = false;
+
 void run_exit_listeners() {
     const cancellation_deferred uninterrupted;
     auto& listeners = per_process<exit_listeners>();
@@ -97,12 +101,16 @@ void run_exit_listeners() {
     for (const auto& each : all)
         if (const auto listener = each.lock())
             (*listener)(deadline);
+    has_run_exit_listeners = true;
 }
 
 } // namespace
 
 void notify_at_exit(std::weak_ptr<exit_listener> listener) {
     [[maybe_unused]] static const int registered = std::atexit(run_exit_listeners);
+    // What is registered during exit runs next: when the current static destructor has returned.
+    if (std::exchange(has_run_exit_listeners, false))
+        static_cast<void>(std::atexit(run_exit_listeners));
     auto& listeners = per_process<exit_listeners>();
     const std::lock_guard locked{listeners.mutex};
     std::erase_if(listeners.all, [](const auto& each) { return each.expired(); });
