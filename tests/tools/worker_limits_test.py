@@ -4,6 +4,7 @@
 Usage: worker_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import os
+import signal
 import subprocess
 import sys
 import unittest
@@ -31,6 +32,7 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
  end || {Suffix, Limits} <- [{<<"">>, #{}},
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
+                             {<<"-spared">>, #{<<"max-channels">> => 4}},
                              {<<"-shared">>, #{<<"max-channels">> => 12}},
                              {<<"-few">>, #{<<"max-channels">> => 2}}]].
 """
@@ -84,6 +86,16 @@ class Limits(ProcessCase):
         self.produce("exact", *"1234", vhost="-roomy")
         self.start("-j", "4", "exact", "--shell", gate.shell())
         gate.await_begun(4)
+
+    def test_the_spared_consumer_takes_no_task_after_the_reconnect(self):
+        self.broker = self.url_of("-spared", "-roomy")
+        worker = self.start("-j", "4", "--max-tasks", "8", "spared", "--shell", "echo $TASK_REDELIVERED")
+        self.hear(worker, "two of its slots share one")
+        worker.send_signal(signal.SIGSTOP)  # so that the tasks are there before it is back
+        self.produce("spared", *"12345678", vhost="-roomy")
+        worker.send_signal(signal.SIGCONT)
+        out, _ = self.finish(worker, 0)
+        self.assertEqual(out.split(), [b"0"] * 8)
 
     def test_status_sees_it_again_when_other_connections_free_their_channels(self):
         self.broker = self.url_of("-shared", "-roomy")

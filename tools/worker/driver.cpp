@@ -127,11 +127,8 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
 
 asio::awaitable<void> driver::open_consumers() {
     co_await on_connected();
-    for (auto& [number, each] : consumers_) {
-        co_await each.open();
-        if (!each.is_wanted()) // a task would keep the channel that the worker has to spare
-            co_await each.discard();
-    }
+    for (auto& [number, each] : consumers_)
+        co_await each.prepare();
 }
 
 void driver::start() {

@@ -4,6 +4,7 @@
 #include <broker/queues.hpp>
 #include <io/escalate.hpp>
 
+#include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 #include <asio/detached.hpp>
 #include <asio/redirect_error.hpp>
@@ -85,6 +86,25 @@ queue_consumer::queue_consumer(const strand& executor, connections& over, work_q
 void queue_consumer::subscribe(std::size_t prefetch) {
     options_.prefetch_count = static_cast<std::uint16_t>(prefetch);
     life_.want(aim::consume);
+}
+
+/// cancel() aborts the opening. Otherwise the client would finish it after a reconnect, and closing
+/// the consumer then would return its first task as redelivered.
+asio::awaitable<void> queue_consumer::prepare() {
+    const asio::cancellation_state of_caller = co_await asio::this_coro::cancellation_state;
+    if (auto slot = of_caller.slot(); slot.is_connected())
+        slot.assign([this](asio::cancellation_type type) { abort_prepare_.emit(type); });
+    try {
+        auto token = asio::bind_cancellation_slot(abort_prepare_.slot(), asio::use_awaitable);
+        co_await asio::co_spawn(strand_, open(), std::move(token));
+    } catch (const std::system_error& fault) {
+        if (is_wanted() || fault.code() != asio::error::operation_aborted)
+            throw;
+    }
+    if (!is_wanted()) {
+        life_.become(state::idle);
+        co_await close();
+    }
 }
 
 asio::awaitable<void> queue_consumer::open() {
@@ -202,6 +222,8 @@ void queue_consumer::cancel(bool awaits_quiet) {
         asio::co_spawn(strand_, cancel_when_quiet(generation_), escalate);
     else if (is_open())
         send_cancel();
+    else if (!is_running_)
+        abort_prepare_.emit(asio::cancellation_type::terminal);
 }
 
 asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation) {
@@ -237,11 +259,6 @@ void queue_consumer::send_cancel() {
 
 asio::awaitable<bool> queue_consumer::is_queue_empty() const {
     return is_empty_for(consumer_, queue_.name);
-}
-
-asio::awaitable<void> queue_consumer::discard() {
-    life_.become(state::idle);
-    return close();
 }
 
 asio::awaitable<void> queue_consumer::close() {

@@ -7,6 +7,8 @@
 #include <taskwire/client.hpp>
 #include <taskwire/proto/subscription.hpp>
 
+#include <asio/cancellation_signal.hpp>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -58,8 +60,9 @@ class queue_consumer {
     /// run() must follow.
     void subscribe(std::size_t prefetch);
     /// Registers the consumer ahead of run(), so that the worker's start can wait for that. Safe to
-    /// repeat. *Errors*: throws taskwire::error.
-    asio::awaitable<void> open();
+    /// repeat. A cancelled consumer gives up its channel at once, because the worker may have to
+    /// spare it. *Errors*: throws taskwire::error.
+    asio::awaitable<void> prepare();
     /// Passes deliveries to the sink until the consumer is cancelled or has failed.
     asio::awaitable<void> run();
     /// Deliveries in flight are still passed on. See action::cancel.
@@ -68,8 +71,6 @@ class queue_consumer {
     void on_draining() { may_recover_ = false; }
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
-    /// Undoes open(), before run().
-    asio::awaitable<void> discard();
 
     std::size_t queue() const { return from_.queue; }
     bool is_wanted() const { return life_.wants(aim::consume); }
@@ -84,6 +85,7 @@ class queue_consumer {
     using aim = proto::subscription::aim;
     using state = proto::subscription::state;
 
+    asio::awaitable<void> open();
     asio::awaitable<error> read();
     asio::awaitable<void> recover(error interruption);
     asio::awaitable<void> open_when_available();
@@ -101,6 +103,7 @@ class queue_consumer {
     consumer consumer_;
     proto::subscription life_;
     wake_up cancelled_;
+    asio::cancellation_signal abort_prepare_;
     std::uint64_t generation_ = 0; // of consumer_
     bool has_arguments_ = false;   // the same
     bool awaits_quiet_ = false;
