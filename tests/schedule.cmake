@@ -7,8 +7,8 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
     worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
     chaos.cluster_calls broker.hosted)
-set(tests_over_ten_seconds captures lib.client lib.loss blocking.scripted tools.process
-    worker-shared_limits blocking.slow-exit
+set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
+    tools.process worker-shared_limits blocking.slow-exit
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
     worker-status worker-stay_open worker-supply worker-company manual.recipes
     worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys

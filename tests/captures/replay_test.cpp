@@ -8,7 +8,8 @@ using namespace taskwire::test;
 
 TEST_CASE("our machine in the place of a captured client: whole, cut and lost at every byte") {
     for (const auto& session : captures()) {
-        INFO(session.name);
-        retelling{session}.told().replay();
+        SUBCASE(session.name.c_str()) {
+            retelling{session}.told().replay();
+        }
     }
 }
