@@ -50,7 +50,6 @@ void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owne
     const auto core = weak_core.lock();
     if (!core)
         return;
-    owner->context->repeat_after_late_call(core->at_exit);
     const detail::client_core& client = *owner->held.core();
     time_point active_at = flush_deadline;
     detail::call_id last = core->last_unconfirmed();
@@ -68,6 +67,7 @@ void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owne
         waiting.until(deadline, /*is_stoppable=*/false);
         last = core->last_unconfirmed(last);
     }
+    owner->context->repeat_after_late_call(core->at_exit); // not after it has given up
 }
 
 } // namespace
