@@ -16,6 +16,8 @@ import pika
 
 import signals
 import worker_support
+from method_proxy import MethodProxy
+from scripted_broker import CONSUME, DECLARE
 from terminal import needs_terminal, shown_on
 from worker_support import Gate, WorkerCase
 
@@ -43,6 +45,19 @@ class Signals(WorkerCase):
                 self.assertIn("1 ok, 0 failed, 0 returned", err)
                 self.until_count(1)
                 self.channel.queue_purge(self.queue)
+
+    def test_a_stop_after_a_lost_connection_during_the_start_is_no_error(self):
+        self.given(b"task")
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        self.broker = proxy.url
+        for request in (DECLARE, CONSUME):
+            with self.subTest(request):
+                proxy.refuses = lambda which, _frame: which == request
+                process = self.start("--no-roll-call", self.queue, "cat")
+                self.hear(process, "trying again")
+                process.terminate()
+                self.finish(process, expect=0)
 
     def test_signals_that_arrive_together_count_as_one(self):
         process = self.begin()

@@ -139,7 +139,8 @@ void worker::on_channel_shortage(const error& refusal) {
 }
 
 void worker::on_connection_ended(const close_reason& why) {
-    if (lifecycle_.is(phase::closing) || std::exchange(is_lost_, true))
+    const bool is_start_aborted = lifecycle_.is(phase::starting) && lifecycle_.is_stopped();
+    if (is_start_aborted || lifecycle_.is(phase::closing) || std::exchange(is_lost_, true))
         return;
     const std::string running = running_tasks();
     fail(advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
