@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import time
 import unittest
 import uuid
 
@@ -33,6 +34,7 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
                              {<<"-spared">>, #{<<"max-channels">> => 4}},
+                             {<<"-one">>, #{<<"max-channels">> => 1}},
                              {<<"-shared">>, #{<<"max-channels">> => 12}},
                              {<<"-few">>, #{<<"max-channels">> => 2}}]].
 """
@@ -96,6 +98,18 @@ class Limits(ProcessCase):
         worker.send_signal(signal.SIGCONT)
         out, _ = self.finish(worker, 0)
         self.assertEqual(out.split(), [b"0"] * 8)
+
+    def test_pause_checks_without_a_channel_back_off(self):
+        """Each costs the broker a connection. Without a backoff, these take less than two seconds."""
+        self.broker = self.url_of("-one", "-roomy")
+        with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
+            other.channel().queue_declare("lone", durable=True)
+        worker = self.start("-v", "lone", "true")
+        self.hear(worker, "so its tasks wait")
+        began = time.monotonic()
+        for _ in range(4):
+            self.hear(worker, "cannot check whether 'lone' is paused")
+        self.assertGreater(time.monotonic() - began, 2)
 
     def test_status_sees_it_again_when_other_connections_free_their_channels(self):
         self.broker = self.url_of("-shared", "-roomy")

@@ -39,8 +39,8 @@ std::chrono::milliseconds pause_watch::interval() const {
 }
 
 void pause_watch::set_announced(bool is_announced) {
-    is_announced_ = is_announced;
-    wake();
+    if (std::exchange(is_announced_, is_announced) != is_announced) // waking ends a backoff
+        wake();
 }
 
 /// An idle worker reads the marker on its main connection, so its task waits only for a moment.
@@ -108,6 +108,7 @@ asio::awaitable<void> pause_watch::read_on_lent_channel() {
 
 /// Passes the answer to the scheduler. Returns false if there is none.
 asio::awaitable<bool> pause_watch::read() {
+    // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
     bool has_marker = is_paused();
     try {
         const side_channel on = co_await context_.over.open_side_channel();
