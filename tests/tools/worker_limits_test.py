@@ -31,6 +31,8 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
      || V <- [Name, Full, Roomy]],
     rabbit_auth_backend_internal:set_user_limits(User, Limits, Name)
  end || {Suffix, Limits} <- [{<<"">>, #{}},
+                             {<<"-lowered">>, #{}},
+                             {<<"-draining">>, #{}},
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
                              {<<"-spared">>, #{<<"max-channels">> => 4}},
@@ -80,6 +82,30 @@ class Limits(ProcessCase):
                            "[ $TASK_ATTEMPT = 2 ]", url=self.url_of("-few"))
         self.assertIn("two of its slots share one", err)
         self.assertIn("2 ok, 2 retried, 0 failed", err)
+
+    def fail_on_every_channel(self, queue, *options):
+        """Returns a worker whose two tasks have failed while they hold all channels that it may open. The broker
+        counts channels with a delay, so a worker can also get there under a limit that it had at its start."""
+        self.broker = self.url_of("-" + queue, "-roomy")
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        self.produce(queue, "1", "2", vhost="-roomy")
+        worker = self.start("-j", "2", "--retry", "1s", *options, queue, "--shell",
+                            f"echo $TASK_ATTEMPT; [ $TASK_ATTEMPT = 2 ] || {{ {gate.shell()}; false; }}")
+        gate.await_begun(2)
+        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", f"{self.name}-{queue}", '{"max-channels": 2}'],
+                       check=True, stdout=subprocess.DEVNULL, timeout=300)
+        gate.let_go(2)
+        return worker
+
+    def test_failed_tasks_that_hold_every_channel_are_retried(self):
+        out, err = self.finish(self.fail_on_every_channel("lowered", "--exit-when-empty"), 0)
+        self.assertEqual(sorted(out.split()), [b"1", b"1", b"2", b"2"], err)
+
+    def test_failed_tasks_that_hold_every_channel_do_not_block_a_drain(self):
+        out, err = self.finish(self.fail_on_every_channel("draining", "--max-tasks", "2"), 75)
+        self.assertEqual(out.split(), [b"1", b"1"], err)
+        self.assertIn("1 retried", err)
 
     def test_a_channel_for_each_job_keeps_all_slots_busy(self):
         self.broker = self.url_of("-exact", "-roomy")

@@ -26,6 +26,9 @@ class consumer_set {
     /// Frees channels: until further notice, only a consumer that its queue needs is kept.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
     bool spare_one(bool may_cost_slot);
+    bool is_spared(std::size_t consumer) const {
+        return has_spared_one_ && consumer >= usable_count(0);
+    }
     std::size_t usable_count(std::size_t queue) const;
 
     /// Returns how many more tasks the consumer can receive; nothing if it has received too many.

@@ -86,6 +86,27 @@ std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, t
     return running_id;
 }
 
+void scheduler::free_spared_channel(time_point now) {
+    now_ = now;
+    const std::vector<delivery_number> held = find([this](const task& each) {
+        const auto consumer = each.claim ? each.claim->from.consumer : std::nullopt;
+        return consumer && consumers_.is_spared(*consumer);
+    });
+    const auto runs = [this](delivery_number each) { return tasks_.at(each).is<state::running>(); };
+    if (!awaits_any_confirm() || std::ranges::any_of(held, runs))
+        return;
+    for (const delivery_number number : held) {
+        task& each = tasks_.at(number);
+        if (const auto by = std::exchange(each.claim, std::nullopt)) {
+            history_.on_channel_lost(by->from, now);
+            end_lease(each, leases::aim::end); // it does not hold the task yet
+            settle(*by, true);
+        }
+        each.is_active() ? on_claim_lost(each) : remove(each);
+    }
+    update();
+}
+
 void scheduler::on_queue_deleted(std::size_t queue, time_point now) {
     now_ = now;
     for (auto& [number, each] : tasks_)

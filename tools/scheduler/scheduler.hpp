@@ -69,6 +69,10 @@ class scheduler {
     std::size_t channel_count() const;
     /// Frees the channel of one consumer for good. Returns false if there is none to spare.
     bool spare_one_consumer(bool may_cost_slot) { return consumers_.spare_one(may_cost_slot); }
+    /// For a copy that gets no channel. The spared consumer's channel closes only with its last
+    /// task, which may be waiting for that copy. So its tasks are requeued, unless one is running.
+    /// Those that have run go on as after a lost channel, and are recognized when they come again.
+    void free_spared_channel(time_point now);
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
     /// Takes no more tasks. Those that have not started go back, unless `runs_held_tasks`.

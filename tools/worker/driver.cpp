@@ -252,6 +252,12 @@ asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()
     co_await over_.await_closed_channels(); // the consumers get them before anybody else
 }
 
+void driver::free_channels() {
+    for (auto& [number, each] : consumers_)
+        each.release();
+    call(&scheduler::free_spared_channel);
+}
+
 /// Waits until the condition holds after some actions, but not for longer than `at_most`.
 asio::awaitable<void> driver::await_change(std::function<bool()> condition,
                                            std::chrono::milliseconds at_most) {

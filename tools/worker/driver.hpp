@@ -77,6 +77,8 @@ class driver {
     /// Runs `use` while a consumer's channel is closed for it, because the user may open no further
     /// one. The worker takes no task meanwhile. Does not run it during a drain.
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
+    /// The last resort at a limit on channels: gives up those of consumers that are not wanted.
+    void free_channels();
 
     const any_runner& task_runner() const { return runner_; }
     /// Those that are running or about to.

@@ -134,6 +134,8 @@ void worker::on_channel_shortage(const error& refusal) {
             over_.main().close(asio::detached);
         return;
     }
+    if (over_.has_made_room())
+        driver_.free_channels();
     if (limit < needed || !watch_.is_connected())
         say_.warning_once("channels", what.problem + "; " + what.remedy);
 }

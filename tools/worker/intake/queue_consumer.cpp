@@ -261,6 +261,11 @@ asio::awaitable<bool> queue_consumer::is_queue_empty() const {
     return is_empty_for(consumer_, queue_.name);
 }
 
+void queue_consumer::release() {
+    if (!is_running_ && !is_wanted())
+        consumer_ = {};
+}
+
 asio::awaitable<void> queue_consumer::close() {
     if (const consumer last = consumer_) {
         std::error_code closed; // an error means that it is closed already

@@ -69,6 +69,9 @@ class queue_consumer {
     void cancel(bool awaits_quiet);
     /// From now on an interruption ends it.
     void on_draining() { may_recover_ = false; }
+    /// During a drain a cancelled consumer keeps its channel for close(). This lets it close with
+    /// its last delivery instead.
+    void release();
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
 
