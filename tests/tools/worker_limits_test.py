@@ -3,6 +3,7 @@
 
 Usage: worker_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import json
 import os
 import signal
 import subprocess
@@ -33,6 +34,7 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
  end || {Suffix, Limits} <- [{<<"">>, #{}},
                              {<<"-lowered">>, #{}},
                              {<<"-draining">>, #{}},
+                             {<<"-fallen">>, #{}},
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
                              {<<"-spared">>, #{<<"max-channels">> => 4}},
@@ -83,7 +85,7 @@ class Limits(ProcessCase):
         self.assertIn("two of its slots share one", err)
         self.assertIn("2 ok, 2 retried, 0 failed", err)
 
-    def fail_on_every_channel(self, queue, *options):
+    def fail_on_every_channel(self, queue, *options, limit=2):
         """Returns a worker whose two tasks have failed while they hold all channels that it may open. The broker
         counts channels with a delay, so a worker can also get there under a limit that it had at its start."""
         self.broker = self.url_of("-" + queue, "-roomy")
@@ -93,8 +95,8 @@ class Limits(ProcessCase):
         worker = self.start("-j", "2", "--retry", "1s", *options, queue, "--shell",
                             f"echo $TASK_ATTEMPT; [ $TASK_ATTEMPT = 2 ] || {{ {gate.shell()}; false; }}")
         gate.await_begun(2)
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", f"{self.name}-{queue}", '{"max-channels": 2}'],
-                       check=True, stdout=subprocess.DEVNULL, timeout=300)
+        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", f"{self.name}-{queue}",
+                        json.dumps({"max-channels": limit})], check=True, stdout=subprocess.DEVNULL, timeout=300)
         gate.let_go(2)
         return worker
 
@@ -106,6 +108,13 @@ class Limits(ProcessCase):
         out, err = self.finish(self.fail_on_every_channel("draining", "--max-tasks", "2"), 75)
         self.assertEqual(out.split(), [b"1", b"1"], err)
         self.assertIn("1 retried", err)
+
+    def test_a_limit_that_falls_below_the_jobs_ends_it_although_tasks_have_failed(self):
+        out, err = self.finish(self.fail_on_every_channel("fallen", limit=1), 78)
+        self.assertEqual(out.split(), [b"1", b"1"], err)
+        with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
+            channel = other.channel()
+            until(lambda: channel.queue_declare("fallen", passive=True).method.message_count == 2, "both tasks")
 
     def test_a_channel_for_each_job_keeps_all_slots_busy(self):
         self.broker = self.url_of("-exact", "-roomy")

@@ -98,6 +98,8 @@ class lifecycle {
     void on_signal(int number, int status, time_point now);
     /// The worker cannot go on, and drains. Returns true if this is its first error.
     bool on_error(int status, time_point now);
+    /// Like a first signal, but it leaves the exit status alone.
+    void stop(time_point now);
     /// Nothing can be written to stdout, so no task can be completed.
     void on_output_lost(int status, time_point now);
     void on_deadline(const reader_state& reader, time_point now);
@@ -106,7 +108,7 @@ class lifecycle {
 
     // --- state
     bool is(phase which) const { return phase_ == which; }
-    /// By a signal, or because its time is over.
+    /// By a signal, by stop(), or because its time is over.
     bool is_stopped() const { return is_stopped_; }
     bool has_error() const { return status_.has_error(); }
     bool is_broker_silent() const { return is_broker_silent_; }
@@ -126,7 +128,6 @@ class lifecycle {
     void observe(time_point now);
     void check_for_work(time_point now);
     void watch_reader(const reader_state& reader, time_point now);
-    void stop(time_point now);
     void drain(bool runs_held_tasks, time_point now);
     void abort(kind reason, time_point now);
     void emit(kind what, int signal = 0) {

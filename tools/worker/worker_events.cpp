@@ -117,25 +117,27 @@ void worker::on_channel_shortage(const error& refusal) {
     counter_.release();
     if (limit < needed + roll_calls_.size() || over_.has_made_room() || !watch_.is_connected())
         roll_calls_.give_up_channels(scheduling::saturating_sub(limit, needed));
+    if (over_.has_made_room())
+        driver_.free_channels();
     advice what = advise(refusal, context_);
     what.problem += fmt::format(", and this worker needs {}", needed);
-    const bool is_shared = limit > needed + roll_calls_.size();
-    if (is_shared)
+    if (limit >= needed)
         what.problem += " beside those of other connections";
+    const bool is_shared = limit > needed + roll_calls_.size();
     // If consumers took the last channel, no worker could publish a retry.
     const bool may_take_last = limit + 1 == needed || (is_shared && !watch_.is_connected());
     if (may_take_last && scheduler_.spare_one_consumer(!is_shared)) {
         what.problem += ", so two of its slots share one";
         driver_.call(&scheduling::scheduler::on_deadline);
     } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
+        if (lifecycle_.is(phase::working)) // a drain would wait for copies that get no channel
+            lifecycle_.stop(clock::now());
         fail(
             {what.problem, "use fewer --jobs or queues; " + what.remedy, exit_code::configuration});
         if (!watch_.is_connected()) // each reconnect would end the same way
             over_.main().close(asio::detached);
         return;
     }
-    if (over_.has_made_room())
-        driver_.free_channels();
     if (limit < needed || !watch_.is_connected())
         say_.warning_once("channels", what.problem + "; " + what.remedy);
 }
