@@ -8,11 +8,12 @@ import signal
 import struct
 import sys
 import threading
+import time
 import unittest
 
 import worker_support
-from scripted_broker import (CANCEL, CHANNEL_CLOSE, CHANNEL_OPEN, CLOSE, CONSUME, DECLARE, DECLARE_OK,
-                             PUBLISH, SAID, Server, closing, delivery, method, short)
+from scripted_broker import (ACK, CANCEL, CHANNEL_CLOSE, CHANNEL_OPEN, CLOSE, CONSUME, DECLARE, DECLARE_OK,
+                             NACK, PUBLISH, SAID, SELECT, Server, closing, delivery, method, short)
 from worker_support import PATIENCE_S, Gate, ProcessCase
 
 
@@ -85,6 +86,22 @@ class Script(ProcessCase):
             with self.subTest(product=product):
                 self.serve({CONSUME: self.gives_a_task}, b"2.9.1", product)
                 self.assertEqual(self.work("--once", "q", "cat")[1].count("the broker is LavinMQ"), count)
+
+    def test_a_channel_that_has_nacked_is_replaced_although_another_confirm_was_due(self):
+        """RabbitMQ 3.10 nacks for good on a channel that has met a queue without a leader."""
+        channels = []  # for each publish, how many channels had been put into confirm mode
+
+        def settles(channel):
+            channels.append(sum(each.startswith(struct.pack(">HH", *SELECT)) for each in self.server.heard))
+            if len(channels) == 2:
+                time.sleep(5)  # a younger channel is kept
+                yield method(channel, NACK, struct.pack(">QB", 1, 0))
+            if len(channels) >= 2:
+                yield method(channel, ACK, struct.pack(">QB", channels.count(channels[-1]), 0))
+
+        self.serve({CONSUME: self.gives_a_task, PUBLISH: settles})
+        self.work("-j", "2", "--max-tasks", "2", "--then", "next", "q", "cat")
+        self.assertEqual([each - channels[0] for each in channels], [0, 0, 1])
 
     def test_a_channel_that_dies_while_the_worker_drains_takes_its_task_along(self):
         consumers, stopped = [], threading.Event()

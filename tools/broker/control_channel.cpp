@@ -43,6 +43,7 @@ asio::awaitable<void> control_channel::open() {
             co_return;
         publisher_ = {};
         ++generation_;
+        has_nacked_ = false;
         connection_ = connection;
         connection->has_publisher = true;
         try {
@@ -98,11 +99,14 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
                                (outcome.what() == publish_outcome::kind::refused && fault &&
                                 fault != errc::header_exceeds_frame_max);
+    if (used != generation_)
+        co_return outcome;
+    has_nacked_ = has_nacked_ || outcome.what() == publish_outcome::kind::nacked;
     // The next channel opens only after the last confirm, which must not hold up other queues.
-    const bool may_be_stuck =
-        !awaits_confirm() && outcome.what() == publish_outcome::kind::nacked &&
-        std::chrono::steady_clock::now() > replaceable_at_ && !pool_.is_short_of_channels();
-    if ((may_be_closed || may_be_stuck) && used == generation_)
+    const bool may_be_stuck = has_nacked_ && !awaits_confirm() &&
+                              std::chrono::steady_clock::now() > replaceable_at_ &&
+                              !pool_.is_short_of_channels();
+    if (may_be_closed || may_be_stuck)
         publisher_ = {};
     co_return outcome;
 }

@@ -101,6 +101,7 @@ class control_channel {
     async_mutex turns_;
     wake_up confirmed_;
     std::size_t publishing_count_ = 0;
+    bool has_nacked_ = false; // the present channel
     bool lacks_channel_ = false;
     bool must_try_side_channel_ = false;
 };
