@@ -35,10 +35,11 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
                              {<<"-lowered">>, #{}},
                              {<<"-draining">>, #{}},
                              {<<"-fallen">>, #{}},
+                             {<<"-crowded">>, #{}},
+                             {<<"-lone">>, #{}},
                              {<<"-enough">>, #{<<"max-connections">> => 2, <<"max-channels">> => 3}},
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
                              {<<"-spared">>, #{<<"max-channels">> => 4}},
-                             {<<"-one">>, #{<<"max-channels">> => 1}},
                              {<<"-shared">>, #{<<"max-channels">> => 12}},
                              {<<"-few">>, #{<<"max-channels">> => 2}}]].
 """
@@ -60,6 +61,14 @@ class Limits(ProcessCase):
                                *arguments], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, expect, done.stderr)
         return done.stderr
+
+    def limit_channels(self, user, count):
+        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", self.name + user,
+                        json.dumps({"max-channels": count})], check=True, stdout=subprocess.DEVNULL, timeout=300)
+
+    def status(self, queue):
+        return subprocess.check_output([os.path.join(os.path.dirname(worker_support.WORKER), "taskwire"), "status",
+                                        "--json", "--url", self.url_of(vhost="-roomy"), queue], text=True, timeout=60)
 
     def test_a_worker_needs_no_more_than_the_manual_says(self):
         """It retries both tasks, puts one back before, and looks at the rung at the end."""
@@ -95,8 +104,7 @@ class Limits(ProcessCase):
         worker = self.start("-j", "2", "--retry", "1s", *options, queue, "--shell",
                             f"echo $TASK_ATTEMPT; [ $TASK_ATTEMPT = 2 ] || {{ {gate.shell()}; false; }}")
         gate.await_begun(2)
-        subprocess.run([BROKER_SH, "ctl", FOLDER, "set_user_limits", f"{self.name}-{queue}",
-                        json.dumps({"max-channels": limit})], check=True, stdout=subprocess.DEVNULL, timeout=300)
+        self.limit_channels("-" + queue, limit)
         gate.let_go(2)
         return worker
 
@@ -115,6 +123,16 @@ class Limits(ProcessCase):
         with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
             channel = other.channel()
             until(lambda: channel.queue_declare("fallen", passive=True).method.message_count == 2, "both tasks")
+
+    def test_failed_tasks_wait_with_a_warning_while_others_hold_the_remaining_channels(self):
+        with pika.BlockingConnection(pika.URLParameters(self.url_of("-crowded", "-roomy"))) as other:
+            other.channel()
+            other.channel()
+            worker = self.fail_on_every_channel("crowded", "--no-roll-call", "--exit-when-empty", limit=4)
+            warning = self.hear(worker, "cannot move a task")
+        self.assertIn("no more than 4 channels; to raise the limit: rabbitmqctl set_user_limits", warning)
+        out, err = self.finish(worker, 0)
+        self.assertEqual(sorted(out.split()), [b"1", b"1", b"2", b"2"], err)
 
     def test_a_channel_for_each_job_keeps_all_slots_busy(self):
         self.broker = self.url_of("-exact", "-roomy")
@@ -135,11 +153,20 @@ class Limits(ProcessCase):
         self.assertEqual(out.split(), [b"0"] * 8)
 
     def test_pause_checks_without_a_channel_back_off(self):
-        """Each costs the broker a connection. Without a backoff, these take less than two seconds."""
-        self.broker = self.url_of("-one", "-roomy")
+        """Each costs the broker a connection. Without a backoff, these take less than two seconds.
+
+        The limit comes after the start, where a check and the consumer would race for the only channel."""
+        self.broker = self.url_of("-lone", "-roomy")
         with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
-            other.channel().queue_declare("lone", durable=True)
-        worker = self.start("-v", "lone", "true")
+            # Such a queue needs its consumer, which therefore cannot lend its channel to a check.
+            other.channel().queue_declare("lone", durable=True, arguments={"x-expires": 600_000})
+        worker = self.start("-v", "--pause-check", "1ms", "lone", "true")
+        until(lambda: f'"pid":{worker.pid}' in self.status("lone"), "its answer")
+        until(lambda: '"consumers":1' in self.status("lone"), "its consumer")
+        self.limit_channels("-lone", 1)
+        self.status("lone")  # the answer gets no channel; without roll calls, a delivery causes a check
+        self.hear(worker, "not answering roll calls")
+        self.produce("lone", "1", vhost="-roomy")
         self.hear(worker, "so its tasks wait")
         began = time.monotonic()
         for _ in range(4):
@@ -154,9 +181,7 @@ class Limits(ProcessCase):
             worker = self.start("-j", "2", "shared", "true")
             self.hear(worker, "status does not see it")
         self.hear(worker, "channels are free again")
-        status = [os.path.join(os.path.dirname(worker_support.WORKER), "taskwire"), "status", "--json",
-                  "--url", self.url_of(vhost="-roomy"), "shared"]
-        until(lambda: f'"pid":{worker.pid}' in subprocess.check_output(status, text=True, timeout=60), "its answer")
+        until(lambda: f'"pid":{worker.pid}' in self.status("shared"), "its answer")
 
     def test_consumers_leave_the_last_shared_channel_for_retries(self):
         url = self.url_of("-shared", "-roomy")
