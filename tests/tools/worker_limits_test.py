@@ -18,7 +18,8 @@ import worker_support
 from worker_support import Gate, ProcessCase, WorkerCase, until
 
 # What a worker with two --jobs needs at most, as tools/docs/reference.md says. The queues are those of a
-# work queue with one --retry, and of one without.
+# work queue with one --retry, and of one without. No two tests share a user with a limit on channels,
+# because RabbitMQ 3.10 sometimes goes on counting a channel after its connection has closed.
 SETUP = """
 Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy">>, All = <<".*">>,
 [begin
@@ -41,6 +42,9 @@ Name = <<"%s">>, Full = <<Name/binary, "-full">>, Roomy = <<Name/binary, "-roomy
                              {<<"-exact">>, #{<<"max-channels">> => 4}},
                              {<<"-spared">>, #{<<"max-channels">> => 4}},
                              {<<"-shared">>, #{<<"max-channels">> => 12}},
+                             {<<"-freed">>, #{<<"max-channels">> => 12}},
+                             {<<"-succeeding">>, #{<<"max-channels">> => 2}},
+                             {<<"-retrying">>, #{<<"max-channels">> => 2}},
                              {<<"-few">>, #{<<"max-channels">> => 2}}]].
 """
 
@@ -84,13 +88,13 @@ class Limits(ProcessCase):
 
     def test_a_channel_for_each_job_is_enough_while_none_fails(self):
         self.produce("few", "1", "2")
-        _, err = self.work("-j", "2", "--exit-when-empty", "few", "true", url=self.url_of("-few"))
+        _, err = self.work("-j", "2", "--exit-when-empty", "few", "true", url=self.url_of("-succeeding"))
         self.assertIn("2 ok", err)
 
     def test_the_last_channel_goes_to_the_retries(self):
         self.produce("--queue-type", "classic", "jobs", "1", "2")
         _, err = self.work("-j", "2", "--no-roll-call", "--retry", "1s", "--exit-when-empty", "jobs", "--shell",
-                           "[ $TASK_ATTEMPT = 2 ]", url=self.url_of("-few"))
+                           "[ $TASK_ATTEMPT = 2 ]", url=self.url_of("-retrying"))
         self.assertIn("two of its slots share one", err)
         self.assertIn("2 ok, 2 retried, 0 failed", err)
 
@@ -174,7 +178,7 @@ class Limits(ProcessCase):
         self.assertGreater(time.monotonic() - began, 2)
 
     def test_status_sees_it_again_when_other_connections_free_their_channels(self):
-        self.broker = self.url_of("-shared", "-roomy")
+        self.broker = self.url_of("-freed", "-roomy")
         with pika.BlockingConnection(pika.URLParameters(self.broker)) as other:
             for _ in range(10):
                 other.channel()
