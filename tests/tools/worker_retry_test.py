@@ -235,15 +235,27 @@ class Crashes(RetryCase):
     def bombed(self, queue_type, jobs):
         """50 tasks, of which one kills its workers. Returns how often it began, and what was done.
 
-        The others take long enough to fill the other slots: a quorum queue would give the task of a
-        dead worker to its free channels, too, and count it once for each."""
+        A quorum queue would give the task of a dead worker to its free channels, too, and count it once for
+        each. So there the task waits until others hold all other slots, except in its third run, which is alone."""
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": queue_type})
         self.channel.confirm_delivery()
         self.publish(*[b"%d" % n for n in range(7)], b"bomb", *[b"%d" % n for n in range(7, 49)])
-        begun, done = (os.path.join(self.folder.name, f"{what}-{queue_type}-{jobs}")
-                       for what in ("begun", "done"))
-        command = (f"body=$(cat); if [ $body = bomb ]; then echo >>{begun}; kill -9 $PPID; sleep 60; fi; "
-                   f"sleep {0.02 * jobs}; echo $body >>{done}")
+        begun, armed, done = (os.path.join(self.folder.name, f"{what}-{queue_type}-{jobs}")
+                              for what in ("begun", "armed", "done"))
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        other_slots = jobs - 1 if queue_type == "quorum" else 0
+        command = f"""
+            body=$(cat)
+            if [ $body = bomb ]; then
+                echo >>{begun}
+                if [ $(wc -l <{begun}) -lt 3 ]; then
+                    touch {armed}; head -c {other_slots} {gate.begun}; rm {armed}
+                fi
+                kill -9 $PPID; sleep 60
+            fi
+            if [ -e {armed} ]; then {gate.shell()}; fi
+            echo $body >>{done}"""
         for _ in range(9):
             process = self.start("-j", str(jobs), "--exit-when-empty", self.queue, "--shell",
                                  command)
@@ -268,6 +280,18 @@ class Crashes(RetryCase):
                                      "crash: 3 runs ended without a result")
                     self.drop_queues()
                     self.setUp()
+
+    def test_free_slots_can_cost_a_task_in_a_quorum_queue_a_run_but_not_its_last(self):
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "quorum"})
+        self.channel.confirm_delivery()
+        self.publish(b"bomb")
+        statuses = []
+        while len(statuses) < 9 and 1 not in statuses:
+            process = self.start("-j", "4", "--exit-when-empty", self.queue, "--shell", "kill -9 $PPID; sleep 60")
+            process.communicate(timeout=worker_support.PATIENCE_S)
+            statuses.append(process.returncode)
+        self.assertIn(statuses, [[-signal.SIGKILL] * runs + [1] for runs in (2, 3)])
+        self.assertEqual((self.count(), self.count(self.failed)), (0, 1))
 
 
 class BrokenDeploy(RetryCase):
