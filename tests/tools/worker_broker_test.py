@@ -5,6 +5,7 @@ Usage: worker_broker_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -294,6 +295,19 @@ class Failures(WorkerCase):
         _, err = self.work(self.queue, script, expect=78)
         self.assertIn(f"'{script}': cannot execute: No such file or directory", err)
         self.until_count(2)
+
+    def test_it_does_not_claim_to_wait_for_commands_that_cannot_be_executed(self):
+        script = shutil.copy("/bin/true", self.folder.name)
+        self.declare()
+        process = self.start("-j", "4", self.queue, script)
+        until(lambda: self.channel.queue_declare(self.queue, passive=True).method.consumer_count == 4, "its consumers")
+        os.remove(script)
+        process.send_signal(signal.SIGSTOP)  # so that all slots start at once
+        self.publish(*[b"task"] * 4)
+        self.until_count(0)
+        process.send_signal(signal.SIGCONT)
+        self.assertNotIn("waiting for", self.finish(process, expect=78)[1])
+        self.until_count(4)
 
     def test_a_mistyped_command_creates_no_queue(self):
         _, err = self.work(self.queue, "no-such-program", expect=78)

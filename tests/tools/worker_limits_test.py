@@ -124,6 +124,7 @@ class Limits(ProcessCase):
     def test_a_limit_that_falls_below_the_jobs_ends_it_although_tasks_have_failed(self):
         out, err = self.finish(self.fail_on_every_channel("fallen", limit=1), 78)
         self.assertEqual(out.split(), [b"1", b"1"], err)
+        self.assertRegex(err, "use fewer --jobs.*\n.*waiting for [12] task")
         with pika.BlockingConnection(pika.URLParameters(self.url_of(vhost="-roomy"))) as other:
             channel = other.channel()
             until(lambda: channel.queue_declare("fallen", passive=True).method.message_count == 2, "both tasks")

@@ -395,6 +395,7 @@ class Outages(OwnBrokerCase):
         self.proxy.ask("reset", self.port)
         self.ended(process, expect=69)
         self.assertIn("terminating 1 task (m-1)", self.said())
+        self.assertNotIn("waiting for", self.said())
 
     def test_z_a_broker_that_dies(self):
         process, gate = self.begun(message_id="m-1", delivery_mode=2)

@@ -312,6 +312,16 @@ class Trouble(SchedulingCase):
             self.channel.queue_delete(each)
         self.finish(worker, 78)
 
+    def test_without_a_queue_it_names_the_task_that_it_waits_for(self):
+        self.fill(self.queue, ["slow"])
+        worker = self.start(*self.both, "--shell", self.gate.shell())
+        self.gate.await_begun()
+        self.channel.queue_delete(self.queue)
+        self.channel.queue_delete(self.other)
+        self.hear(worker, "waiting for 1 task")
+        self.gate.let_go()
+        self.finish(worker, 78)
+
 
 class BrokerTrouble(OwnBrokerCase, SchedulingCase):
     def member(self, verb, queue):

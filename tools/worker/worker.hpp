@@ -68,7 +68,10 @@ class worker {
     void on_channel_shortage(const error& refusal);
     void on_connection_ended(const close_reason& why);
     void on_output_failure(std::error_code why);
+    /// Like report_fatal(), and names the running tasks that the worker waits for.
     void fail(const advice& what);
+    /// Begins a drain, and logs the error if it is the first. Returns true in that case.
+    bool report_fatal(const advice& what);
     void carry_out();
     void watch_lifecycle();
     void execute(const scheduling::lifecycle_event& what);

@@ -47,9 +47,10 @@ void worker::on_event(const scheduling::task_event& what) {
         asio::co_spawn(strand_, supervisor_.complete_traits(queue), escalate);
     if (what.kind == scheduling::event_kind::kept)
         queues_[queue].has_failed_queue = true;
+    // Other tasks may count as running only because their failed exec has not been reported yet.
     if (what.kind == scheduling::event_kind::command_unusable)
-        fail({fmt::format("'{}': {}", options_.command.front(), what.error),
-              "check the command; its tasks stay in the queue", exit_code::configuration});
+        report_fatal({fmt::format("'{}': {}", options_.command.front(), what.error),
+                      "check the command; its tasks stay in the queue", exit_code::configuration});
 }
 
 void worker::on_taken_back(std::size_t queue, const error& why, const std::string& task_id) {
@@ -76,11 +77,7 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
                           queues_[queue].name),
               "use --on-cancel retry to keep consuming", exit_code::unavailable});
     } else if (is_channel_error(why)) {
-        const bool was_draining = scheduler_.is_draining();
         supervisor_.on_failed(queue, why);
-        const std::string running = running_tasks();
-        if (!was_draining && scheduler_.is_draining() && !running.empty())
-            say_.info("waiting for " + running);
     } else {
         // The connection has ended; every channel reports it.
         on_connection_ended(why.reason() != nullptr ? *why.reason()
@@ -132,11 +129,12 @@ void worker::on_channel_shortage(const error& refusal) {
     } else if (limit + (options_.fetches_on_demand() ? 0 : 1) < needed) { // see lend_channel
         if (lifecycle_.is(phase::working)) // a drain would wait for copies that get no channel
             lifecycle_.stop(clock::now());
-        fail(
-            {what.problem, "use fewer --jobs or queues; " + what.remedy, exit_code::configuration});
-        if (!watch_.is_connected()) // each reconnect would end the same way
-            over_.main().close(asio::detached);
-        return;
+        const advice fatal{what.problem, "use fewer --jobs or queues; " + what.remedy,
+                           exit_code::configuration};
+        if (watch_.is_connected())
+            return fail(fatal);
+        report_fatal(fatal);
+        return over_.main().close(asio::detached); // each reconnect would end the same way
     }
     if (limit < needed || !watch_.is_connected())
         say_.warning_once("channels", what.problem + "; " + what.remedy);
@@ -147,7 +145,8 @@ void worker::on_connection_ended(const close_reason& why) {
     if (is_start_aborted || lifecycle_.is(phase::closing) || std::exchange(is_lost_, true))
         return;
     const std::string running = running_tasks();
-    fail(advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
+    report_fatal(
+        advise(why.code ? why : close_reason{errc::connection_lost, {}, false, {}}, context_));
     if (!running.empty()) {
         say_.warning(
             fmt::format("terminating {}; the broker will redeliver the unfinished tasks", running));
@@ -160,15 +159,24 @@ void worker::on_connection_ended(const close_reason& why) {
 void worker::on_output_failure(std::error_code why) {
     watchdog_.on_abort();
     if (why != std::errc::broken_pipe)
-        fail({"cannot write to stdout: " + why.message(), {}, exit_code::temporary});
+        report_fatal({"cannot write to stdout: " + why.message(), {}, exit_code::temporary});
     lifecycle_.on_output_lost(exit_by_signal(SIGPIPE), clock::now());
     carry_out();
 }
 
 void worker::fail(const advice& what) {
-    if (lifecycle_.on_error(to_int(what.code), clock::now()))
+    if (!report_fatal(what) || scheduler_.is_aborted())
+        return;
+    if (const std::string running = running_tasks(); !running.empty())
+        say_.info("waiting for " + running);
+}
+
+bool worker::report_fatal(const advice& what) {
+    const bool is_first = lifecycle_.on_error(to_int(what.code), clock::now());
+    if (is_first)
         say_.error(what.problem, what.remedy);
     carry_out();
+    return is_first;
 }
 
 std::string worker::running_tasks() const {
