@@ -301,6 +301,19 @@ class Refusals(WorkerCase):
                 self.assertIn("task m-1 has ended; its queue was deleted while it ran", err)
                 self.assertIn("1 ok, 0 failed, 0 returned", err)
 
+    def test_with_must_exist_a_restart_is_no_remedy_for_a_deleted_queue(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        self.given(b"task")
+        self.channel.queue_declare(self.failed, durable=True)
+        process = self.start("--must-exist", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        self.channel.queue_delete(self.queue)
+        self.hear(process, "was deleted")
+        self.assertEqual(process.stderr.readline(), b"  create it again, and then restart the worker\n")
+        gate.let_go()
+        self.finish(process, expect=78)
+
     def test_wrong_usage(self):
         for arguments, what in [((), "QUEUE is missing"), (("--bogus", "q"), "unknown option '--bogus'"),
                                 (("-j", "0", "q"), "'0' is not a number from 1 to 1000"),

@@ -318,6 +318,7 @@ class Outages(OwnBrokerCase):
         gate.let_go()
         self.assertEqual(self.ended(process, expect=75), b"ran\n")
         self.assertIn("task m-1 is done, but its channel has closed", self.said())
+        self.assertIn("unless its queue was deleted", self.said())
         self.until_count(1)
 
     def test_bodies_come_again_unless_they_were_acknowledged(self):

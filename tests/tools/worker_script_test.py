@@ -129,6 +129,7 @@ class Script(ProcessCase):
                     CANCEL: lambda _channel: b""})  # the worker's own wants no answer
         _, err = self.work("--on-cancel", "stop", "q", "cat", expect=69)
         self.assertIn("the broker has cancelled the consumer of queue 'q'", err)
+        self.assertIn("the queue may have been deleted", err)
 
     def test_a_queue_that_it_may_not_ask_for_is_used(self):
         """RabbitMQ 4.2.6 and 4.3.0 want configure rights for the question."""

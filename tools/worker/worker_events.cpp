@@ -73,9 +73,11 @@ void worker::on_consumer_failed(std::size_t queue, const error& why) {
     if (lifecycle_.is(phase::closing) || is_lost_)
         return;
     if (why.code() == errc::consumer_cancelled) {
+        // RabbitMQ 4.3 can still report a quorum queue after its deletion has cancelled a consumer.
         fail({fmt::format("the broker has cancelled the consumer of queue '{}'",
                           queues_[queue].name),
-              "use --on-cancel retry to keep consuming", exit_code::unavailable});
+              "the queue may have been deleted; if not, use --on-cancel retry to keep consuming",
+              exit_code::unavailable});
     } else if (is_channel_error(why)) {
         supervisor_.on_failed(queue, why);
     } else {

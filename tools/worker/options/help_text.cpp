@@ -52,7 +52,8 @@ command_help help_text() {
             {"1", "A task failed permanently under --exit-when-empty, --exit-when-idle, "
                   "--max-tasks or --once, or the circuit breaker was open."},
             {"64", "The command line or the configuration is invalid."},
-            {"69", "The broker was unreachable for longer than --reconnect."},
+            {"69", "The broker was unreachable for longer than --reconnect, the connection has "
+                   "reached channel_max, or --on-cancel stop has taken effect."},
             {"75", "Tasks were returned to the queue or may run again, or the worker stopped "
                    "before its exit condition was met."},
             {"77", "The broker refused the login or a permission."},

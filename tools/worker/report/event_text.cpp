@@ -107,10 +107,9 @@ event_line describe(const scheduling::task_event& what, const event_context& whe
                 fmt::format("task {} is done; it will be acknowledged when it is redelivered",
                             what.task_id)};
     case kind::runs_again:
-        return {
-            warning,
-            fmt::format("task {} is done, but its channel has closed, so it will be redelivered",
-                        what.task_id)};
+        return {warning, fmt::format("task {} is done, but its channel has closed, so it will be "
+                                     "redelivered unless its queue was deleted",
+                                     what.task_id)};
     case kind::queue_deleted:
         return {warning, fmt::format("task {} {}; its queue was deleted while it ran", what.task_id,
                                      what.count > 0 ? "has ended" : "was terminated")};

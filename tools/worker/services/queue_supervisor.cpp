@@ -18,11 +18,13 @@ using scheduling::scheduler;
 /// A queue that has worked for this long is tried again after the shortest pause.
 constexpr std::chrono::minutes healthy_time{1};
 
-advice advise_on_loss(const work_queue& queue, const error& fault) {
+advice advise_on_loss(const work_queue& queue, const error& fault, bool must_exist) {
     if (!is_missing(fault))
         return advise(fault, queue.context);
     return {fmt::format("queue '{}' was deleted", queue.name),
-            "restart the worker to have it created again", exit_code::configuration};
+            must_exist ? "create it again, and then restart the worker"
+                       : "restart the worker to have it created again",
+            exit_code::configuration};
 }
 
 } // namespace
@@ -155,7 +157,7 @@ void queue_supervisor::on_failed(std::size_t queue, const error& fault) {
     if (was_draining || is_stopped())
         return;
     if (queues_.size() == 1 && !(options_.fetches_on_demand() && is_away(fault)))
-        return on_fatal_(advise_on_loss(queues_[queue], fault));
+        return on_fatal_(advise_on_loss(queues_[queue], fault, options_.shared.must_exist));
     note(queue, fault);
     queue_state& state = states_[queue];
     if (state.reopen_at != scheduling::never)
@@ -171,7 +173,7 @@ void queue_supervisor::note(std::size_t queue, const error& fault) {
     if (!is_away(fault))
         states_[queue].is_set_up = false; // it may come back as another queue
     if (!is_away(fault) || !connection_.may_await_queue(fault, queues_[queue].name))
-        lose(queue, advise_on_loss(queues_[queue], fault));
+        lose(queue, advise_on_loss(queues_[queue], fault, options_.shared.must_exist));
 }
 
 void queue_supervisor::lose(std::size_t queue, advice reason) {
