@@ -30,6 +30,7 @@ command_help help_text() {
              "acknowledged. Otherwise the task is retried with backoff, and moved to QUEUE.failed "
              "after the last attempt. If a worker dies, the broker redelivers its tasks. A task "
              "can therefore run more than once, so make commands idempotent.",
+             // NOLINTNEXTLINE(bugprone-suspicious-missing-comma): one paragraph
              "Without a command, the worker prints each body and acknowledges the task as soon as "
              "it is written to stdout. If stdout is a pipe and its reader dies, the tasks in the "
              "pipe are lost. Run the reader as COMMAND instead.",
