@@ -4,7 +4,8 @@ if(NOT TARGET taskwire_client OR NOT TARGET taskwire_tools_cli)
 endif()
 
 add_executable(released_library v0/forms.cpp v1/client.cpp v1/machine.cpp v1/methods.cpp v1/topology.cpp
-    v1/values.cpp v2/client.cpp v2/values.cpp v3/client.cpp v3/values.cpp v4/client.cpp v4/values.cpp)
+    v1/values.cpp v2/client.cpp v2/values.cpp v3/client.cpp v3/values.cpp v4/client.cpp v4/values.cpp
+    v5/client.cpp v5/values.cpp)
 target_link_libraries(released_library PRIVATE taskwire_test_main taskwire_client)
 taskwire_add_test(released.library extra BROKER COMMAND ${with_url} $<TARGET_FILE:released_library>)
 taskwire_add_test(released.headers extra GROUP release
@@ -12,7 +13,7 @@ taskwire_add_test(released.headers extra GROUP release
         "-I$<JOIN:$<TARGET_PROPERTY:released_library,INCLUDE_DIRECTORIES>,$<SEMICOLON>-I>"
         "-D$<JOIN:$<TARGET_PROPERTY:released_library,COMPILE_DEFINITIONS>,$<SEMICOLON>-D>")
 
-foreach(version IN ITEMS v1 v2 v3 v4)
+foreach(version IN ITEMS v1 v2 v3 v4 v5)
     set(scripts ${CMAKE_CURRENT_SOURCE_DIR}/${version})
     taskwire_add_test(released-${version}.tasks extra BROKER
         COMMAND ${with_url} ${python} ${scripts}/tasks.py ${producer} ${worker})
@@ -27,6 +28,10 @@ foreach(part IN ITEMS handlers output peers)
         COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/v3/${part}.py ${producer} ${worker})
 endforeach()
 foreach(part IN ITEMS output peers schedules)
-    taskwire_add_test(released-v4.${part} extra BROKER
-        COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/v4/${part}.py ${producer} ${worker})
+    foreach(version IN ITEMS v4 v5)
+        taskwire_add_test(released-${version}.${part} extra BROKER
+            COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${version}/${part}.py ${producer} ${worker})
+    endforeach()
 endforeach()
+taskwire_add_test(released-v5.management extra BROKER OWN_BROKER
+    COMMAND ${with_url} ${python} ${CMAKE_CURRENT_SOURCE_DIR}/v5/management.py ${producer} ${worker})
