@@ -102,16 +102,20 @@ node_env() {
     export RABBITMQ_CONF_ENV_FILE=$dir/rabbitmq-env.conf
     export RABBITMQ_CONFIG_FILE=$dir/rabbitmq RABBITMQ_ADVANCED_CONFIG_FILE=$dir/advanced.config
     export RABBITMQ_ENABLED_PLUGINS_FILE=$dir/enabled_plugins
-    export RABBITMQ_MNESIA_BASE=$dir/data RABBITMQ_LOG_BASE=$dir RABBITMQ_LOGS=-
+    export RABBITMQ_MNESIA_BASE=$dir/data RABBITMQ_LOG_BASE=$dir
     export RABBITMQ_PID_FILE=$dir/rabbitmq.pid
     # Port 0: rabbitmqctl listens on any free port instead of fighting for eleven fixed ones.
     export RABBITMQ_CTL_DIST_PORT_MIN=0 RABBITMQ_CTL_DIST_PORT_MAX=0
     # Without spinning schedulers a call of rabbitmqctl takes a quarter less CPU.
     export RABBITMQ_CTL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
         +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none"
+    # RabbitMQ's own log handler drops lines in a burst, and has no setting against that. So it writes
+    # to a file that no test reads, and node.log comes from a handler without limits.
+    local handler='{handler,lossless,logger_std_h,#{level=>info,formatter=>{rabbit_logger_text_fmt,#{}},'
+    handler+='config=>#{burst_limit_enable=>false,drop_mode_qlen=>1000000000,flush_qlen=>1000000000}}}'
     # Two schedulers keep the memory small.
     export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
-        +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-}"
+        -kernel logger [$handler] +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-}"
 }
 
 is_conda() { [[ $root && -d $root/conda-meta ]]; }
@@ -165,7 +169,6 @@ write_conf() {
         # A small disk must not block publishers, and the quorum log must not fill it.
         echo "disk_free_limit.absolute = 1MB"
         echo "raft.wal_max_size_bytes = 67108864"
-        echo "log.console.level = info"
         # Without a name, each login looks up the host name, and a lost DNS answer stalls all for 5 s.
         echo "cluster_name = taskwire-tests"
         if [[ $peer ]]; then
