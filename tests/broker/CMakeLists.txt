@@ -9,6 +9,8 @@ taskwire_add_test(broker-stop default
 if(TASKWIRE_EXTRA_TESTS)
     include(versions.cmake)
 endif()
+taskwire_add_test(broker-log extra BROKER EVERY_VERSION
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/log_test.py ${broker_sh} ${broker_dir})
 
 # The client against a real broker.
 if(TARGET taskwire_client)

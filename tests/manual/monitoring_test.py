@@ -101,8 +101,7 @@ class ScrapedCase(WorkerCase):
 
 class Counts(ScrapedCase):
     def missing_queue_errors(self):
-        log = pathlib.Path(worker_support.BROKER_DIR, "node.log").read_text(errors="replace")
-        return re.findall(rf"no queue '({self.queue}\.(?:failed|retry)[^']*)'", log)
+        return re.findall(rf"no queue '({self.queue}\.(?:failed|retry)[^']*)'", self.broker_log())
 
     def test_a_new_worker_counts_earlier_failures(self):
         subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create", self.queue, "65"], check=True)

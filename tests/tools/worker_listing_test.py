@@ -10,13 +10,12 @@ import shlex
 import subprocess
 import unittest
 import urllib.parse
-import uuid
 
 import pika
 
 import worker_support
 from api_support import ApiCase
-from worker_support import PATIENCE_S, until
+from worker_support import PATIENCE_S
 
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 
@@ -148,10 +147,7 @@ class Listing(ApiCase):
         self.produce()
         self.with_api("status", self.queue)
         self.assertEqual(self.with_api("wait", self.queue)[1], "")
-        end, log = uuid.uuid4().hex, pathlib.Path(self.node.folder, "node.log")
-        self.exists(end)
-        until(lambda: end in log.read_text(errors="replace"), "the broker's log")
-        self.assertNotRegex(log.read_text(errors="replace"), rf"no \w+ '{self.queue}\.(?!failed)")
+        self.assertNotRegex(self.broker_log(self.node.folder), rf"no \w+ '{self.queue}\.(?!failed)")
 
     def test_status_and_top_show_each_work_queue_of_the_vhost(self):
         vhost = urllib.parse.quote("büro/1", safe="")

@@ -7,13 +7,11 @@ $TASKWIRE_OLD_WORKER can name a worker of a release that has no roll call.
 import collections
 import json
 import os
-import pathlib
 import re
 import shlex
 import signal
 import subprocess
 import time
-import uuid
 
 import worker_support
 from admin_support import AdminCase
@@ -101,16 +99,10 @@ class Status(AdminCase):
         self.assertNotRegex(self.taskwire("status", "--within", "20s", self.queue)[0], r"\+|not checked")
 
     def test_top_asks_once_for_what_is_missing(self):
-        def errors():
-            end = uuid.uuid4().hex
-            self.exists(end)
-            until(lambda: end in log.read_text(errors="replace"), "the broker's log")
-            return re.findall(rf"no \w+ '({self.queue}\S*)'", log.read_text(errors="replace"))
-
-        log = pathlib.Path(worker_support.BROKER_DIR, "node.log")
         self.declare()
         self.taskwire("top", "-n", "7", "-d", "100ms", self.queue)
-        self.assertEqual(set(collections.Counter(errors()).values()), {1})
+        errors = re.findall(rf"no \w+ '({self.queue}\S*)'", self.broker_log())
+        self.assertEqual(set(collections.Counter(errors).values()), {1})
 
     def test_top_notices_a_first_worker_and_what_it_creates(self):
         def until_printed(text):

@@ -1,5 +1,6 @@
 """What the tests of taskwire-worker share."""
 import os
+import pathlib
 import select
 import signal
 import subprocess
@@ -185,6 +186,13 @@ class WorkerCase(ProcessCase):
             return True
         except pika.exceptions.ChannelClosedByBroker:
             return False
+
+    def broker_log(self, folder=None):
+        """All that the broker has logged so far. It writes later, but in order, so this awaits a line of its own."""
+        marker, log = uuid.uuid4().hex, pathlib.Path(folder or BROKER_DIR, "node.log")
+        self.exists(marker)
+        until(lambda: marker in log.read_text(errors="replace"), "the broker's log")
+        return log.read_text(errors="replace")
 
     def declare(self):
         self.channel.queue_declare(self.queue, durable=True)
