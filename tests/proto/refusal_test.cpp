@@ -199,6 +199,18 @@ TEST_CASE("a queue that is away is not gone") {
                                              "operation timed out"},
         told{reply_code::internal_error, "INTERNAL_ERROR - failed to declare exchange 'x' in vhost "
                                          "'/' because the operation timed out"},
+        told{reply_code::internal_error,
+             "INTERNAL_ERROR - failed consuming from classic " + q + ": noproc"},
+        told{
+            reply_code::internal_error,
+            "INTERNAL_ERROR - The operation to delete the queue from the metadata store timed out"},
+        told{reply_code::internal_error,
+             "INTERNAL_ERROR - failed to delete exchange 'x' in vhost '/' due to a timeout"},
+        told{reply_code::internal_error,
+             "INTERNAL_ERROR - Cannot declare quorum " + q +
+                 " on node 'rabbit@a' with leader on node 'rabbit@b': cluster_not_formed"},
+        told{reply_code::internal_error, "INTERNAL_ERROR - Cannot declare a queue '" + q +
+                                             "' on node 'rabbit@b': {badrpc,nodedown}"},
         told{reply_code::resource_error,
              "RESOURCE_ERROR - " + q + " does not have a running local replica"},
         told{reply_code::precondition_failed,
@@ -228,4 +240,13 @@ TEST_CASE("a text that was cut tells a queue that is away from one that is gone"
     CHECK(is_away("NOT_FOUND - " + cut));
     CHECK_FALSE(is_away("NOT_FOUND - no " + cut));
     CHECK_FALSE(is_away("NOT_FOUND - no queue 'q...' in vhost '/'"));
+}
+
+TEST_CASE("the refusal of a queue type lasts, although it starts like that of a node") {
+    CHECK_FALSE(is_away_answer(
+        {reply_code::internal_error,
+         "INTERNAL_ERROR - Cannot declare a queue 'queue 'q' in vhost '/'' of type "
+         "'rabbit_quorum_queue' on node 'rabbit@b': the corresponding feature flag is disabled",
+         true,
+         {}}));
 }

@@ -20,6 +20,8 @@ constexpr std::array known_away_answers{
     away_answer{reply_code::internal_error, "timeout occurred during consume operation"},
     away_answer{reply_code::internal_error, "timed out consuming from quorum"},
     away_answer{reply_code::internal_error, "failed consuming from quorum"},
+    // A classic queue whose process ends meanwhile. rabbit_classic_queue.erl, consume/3, 4.3.5.
+    away_answer{reply_code::internal_error, "failed consuming from classic"},
     // rabbit_channel.erl, basic.get: the same.
     away_answer{reply_code::internal_error, "Cannot get a message from queue"},
     // The metadata store has no majority. rabbit_channel.erl, binding_action/4;
@@ -29,6 +31,15 @@ constexpr std::array known_away_answers{
     away_answer{reply_code::internal_error, "metadata store operation timed out"},
     // The same for an exchange. rabbit_channel.erl, exchange.declare; 4.3.
     away_answer{reply_code::internal_error, "because the operation timed out"},
+    // The same for a deletion. rabbit_amqqueue.erl, delete_with/6; rabbit_channel.erl,
+    // exchange.delete; 4.3.5.
+    away_answer{reply_code::internal_error, "from the metadata store timed out"},
+    away_answer{reply_code::internal_error, "failed to delete exchange"},
+    // A node that should host a new queue does not answer. rabbit_quorum_queue.erl,
+    // declare_queue_error/4; rabbit_classic_queue.erl, declare/2; 4.3.5. The refusal of a queue
+    // type, which lasts, starts like the second, but has the type behind the two quotes.
+    away_answer{reply_code::internal_error, "Cannot declare quorum queue"},
+    away_answer{reply_code::internal_error, "'' on node '"},
     // A stream. rabbit_channel.erl, basic.consume, 3.10.8 and 4.0.5; rabbit_stream_queue.erl,
     // consume/3, 4.3.5.
     away_answer{reply_code::resource_error, "does not have a running local replica"},
