@@ -70,6 +70,10 @@ class connect_options {
     /// The name in a reply to queue.declare outlives that reply: it is valid while a handle on the
     /// connection or client lives, until so many other queues have been declared there.
     std::size_t queue_names_kept = 1'024;
+
+    /// Called on the connection's strand after each login, with the endpoint that has accepted it.
+    /// Must not throw.
+    std::function<void(const endpoint&)> on_connected;
 };
 
 } // namespace taskwire

@@ -62,6 +62,25 @@ TEST_SUITE("connect") {
         CHECK(take(std::move(opening)));
     }
 
+    TEST_CASE("the endpoint that has accepted is reported, and named when its connection ends") {
+        client_thread client;
+        server second;
+        const std::uint16_t refused = server{}.port();
+        auto options = options_for(second.port());
+        options.endpoints.insert(options.endpoints.begin(), {"127.0.0.1", refused, false});
+        options.endpoints.push_back(options.endpoints.front());
+        std::vector<std::uint16_t> accepted;
+        options.on_connected = [&accepted](const endpoint& host) { accepted.push_back(host.port); };
+        auto opening = connection::connect(client.executor(), options, use_future);
+        auto far = second.accept();
+        far.open();
+        const connection near = take(std::move(opening));
+        CHECK(accepted == std::vector{second.port()});
+        auto waiting = near.wait_closed(use_future);
+        far.reset();
+        CHECK(take(std::move(waiting)).endpoint == "127.0.0.1:" + std::to_string(second.port()));
+    }
+
     TEST_CASE("an endpoint that does not answer takes no time from the next one's handshake") {
         client_thread client;
         server deaf{0}; // its queue is full: the kernel ignores further connections

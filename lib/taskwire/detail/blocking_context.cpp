@@ -66,12 +66,13 @@ blocking_context::blocking_context(const blocking::timing& times)
 
 client_options blocking_context::adopt_callbacks(client_options options) {
     auto& connect = options.connect;
-    if (options.on_event || connect.on_log || connect.on_blocked || connect.credentials_provider ||
-        connect.dial)
+    if (options.on_event || connect.on_log || connect.on_blocked || connect.on_connected ||
+        connect.credentials_provider || connect.dial)
         callbacks.start(std::bind_front(&blocking_context::after_callback, shared_from_this()));
     post_calls_of(options.on_event, callbacks);
     post_calls_of(connect.on_log, callbacks);
     post_calls_of(connect.on_blocked, callbacks);
+    post_calls_of(connect.on_connected, callbacks);
     return options;
 }
 

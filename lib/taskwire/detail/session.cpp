@@ -305,7 +305,7 @@ void session::close(operation_id operation, close_callback done) {
     if (done)
         wait_closed(operation, std::move(done));
     untried_.clear(); // the end of this host must not lead to the next one
-    endpoint_ = options_.endpoints.size();
+    options_.endpoints.resize(std::min(options_.endpoints.size(), endpoint_ + 1));
     if (state_ == state::connecting) {
         machine_.close(now());
         drain_events();

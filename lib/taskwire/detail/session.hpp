@@ -131,6 +131,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     void move_on_when_idle();
     void give_up_connecting(std::error_code fault, std::string_view why);
     void stop_connecting();
+    std::shared_ptr<const close_reason> with_endpoint(close_reason reason) const;
     proto::connection new_machine() const;
 
     // session_credentials.cpp: the credentials provider

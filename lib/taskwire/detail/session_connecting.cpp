@@ -102,10 +102,15 @@ void session::on_credentials(std::error_code fault) {
 
 void session::give_up_connecting(std::error_code fault, std::string_view why) {
     machine_.on_lost(fault);
-    reason_ =
-        std::make_shared<const close_reason>(close_reason{fault, std::string{why}, false, {}});
+    reason_ = with_endpoint({fault, std::string{why}, false, {}});
     drain_events();
     finish();
+}
+
+std::shared_ptr<const close_reason> session::with_endpoint(close_reason reason) const {
+    if (endpoint_ < options_.endpoints.size())
+        reason.endpoint = to_string(options_.endpoints[endpoint_]);
+    return std::make_shared<const close_reason>(std::move(reason));
 }
 
 void session::stop_connecting() {

@@ -24,6 +24,10 @@ void session::on_event(const proto::event::opened&) {
     log(queue(), log_level::info, "connected");
     proto::wipe(options_.protocol.credentials.password);
     renew_before_expiry();
+    if (options_.on_connected)
+        queue().push([self = shared_from_this()] {
+            self->options_.on_connected(self->options_.endpoints[self->endpoint_]);
+        });
     complete_later(opened_, {});
 }
 
@@ -57,7 +61,7 @@ void session::on_event(const proto::event::failed& failed) {
     const auto* core = find(failed.channel);
     failure what{failed.code, core != nullptr ? core->reason() : nullptr};
     if (!what.reason)
-        what.reason = std::make_shared<const close_reason>(machine_.reason_of(failed.channel));
+        what.reason = with_endpoint(machine_.reason_of(failed.channel));
     if (!what.reason->code)
         what.reason = nullptr;
     what.is_cause = failed.is_cause;
@@ -121,7 +125,7 @@ void session::on_event(const proto::event::channel_closed& closed) {
     if (proto::is_token_expired(*closed.reason))
         renew_after({});
     const auto core = std::exchange(channels_[closed.channel.number], nullptr);
-    core->on_closed(std::make_shared<const close_reason>(*closed.reason));
+    core->on_closed(with_endpoint(*closed.reason));
     if (!has_ended())
         open_waiting_channels();
 }
@@ -138,7 +142,7 @@ void session::open_waiting_channels() {
 /// The last event. Queued output, such as a close-ok, may still be written until the timer fires.
 void session::on_event(const proto::event::closed& closed) {
     if (!reason_)
-        reason_ = std::make_shared<const close_reason>(*closed.reason);
+        reason_ = with_endpoint(*closed.reason);
     log(queue(), reason_->code ? log_level::error : log_level::info, describe(*reason_));
     if (moves_on(*reason_))
         return;

@@ -33,6 +33,8 @@ struct close_reason {
     std::string text;     ///< the broker's text, or ours
     bool by_peer = false;
     method_id method{}; ///< the method that the closing side blames; {0, 0}: none
+    /// "host:port" of the connection, or of the last attempt. The machines leave it empty.
+    std::string endpoint{};
 };
 
 /// A message's properties and body, as delivered, returned or got.
