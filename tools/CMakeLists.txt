@@ -63,9 +63,9 @@ taskwire_add_room(scheduler
     SOURCES access.cpp ack_queue.cpp cancellation.cpp child_supervisor.cpp consumer_set.cpp
         deliveries.cpp dispatch.cpp
         end_status.cpp endings.cpp finished_tasks.cpp idle_watch.cpp interruptions.cpp
-        lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp outbox.cpp
-        poller.cpp poller_probes.cpp queue_selector.cpp recognition.cpp results.cpp
-        retry_policy.cpp scheduler.cpp task.cpp task_history.cpp
+        lease_course.cpp lease_state.cpp leases.cpp lifecycle.cpp long_tasks.cpp
+        lost_deliveries.cpp outbox.cpp poller.cpp poller_probes.cpp queue_selector.cpp
+        recognition.cpp results.cpp retry_policy.cpp scheduler.cpp task.cpp task_history.cpp
         permit_pool.cpp
     USES taskwire_tools_task_format)
 taskwire_add_room(io
@@ -111,8 +111,9 @@ taskwire_add_room(browse
     SOURCES copies.cpp queue_pass.cpp queue_reader.cpp returner.cpp run_marks.cpp
     USES taskwire_tools_broker)
 taskwire_add_room(status
-    SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_caller.cpp status_reader.cpp
-        status_reader_counts.cpp status_text.cpp top_view.cpp trend.cpp vhost_listing.cpp
+    SOURCES completion.cpp hidden_tasks.cpp refusal_cache.cpp roll_call_locator.cpp roll_caller.cpp
+        status_reader.cpp status_reader_counts.cpp status_text.cpp top_view.cpp trend.cpp
+        vhost_listing.cpp
     USES taskwire_tools_management)
 
 # The subcommands. None sees another.
@@ -141,9 +142,9 @@ taskwire_add_room(worker
         runners/run_label.cpp runners/stay_open_runner.cpp runners/substitution.cpp
         runners/task_environment.cpp runners/task_fields.cpp runners/task_output.cpp
         runners/verdict.cpp
-        services/empty_check.cpp services/pause_watch.cpp
+        services/dead_node_check.cpp services/empty_check.cpp services/pause_watch.cpp
         services/queue_counter.cpp services/queue_sampler.cpp services/queue_supervisor.cpp
-        services/retry_monitor.cpp services/roll_call_responder.cpp
+        services/retry_monitor.cpp services/roll_call_probe.cpp services/roll_call_responder.cpp
         services/permit_client.cpp services/roll_calls.cpp services/shared_limit.cpp
     USES taskwire_tools_status taskwire_tools_scheduler taskwire_tools_health taskwire_tools_input
         taskwire_tools_process nlohmann_json::nlohmann_json)

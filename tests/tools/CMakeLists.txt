@@ -32,8 +32,8 @@ taskwire_add_room_test(scheduler
     ../simulation/shared_limits_test.cpp
     access_test.cpp breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp
     crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
-    lifecycle_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
-    scheduler_cancel_test.cpp
+    lifecycle_test.cpp lost_deliveries_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp
+    recognition_test.cpp scheduler_cancel_test.cpp
     scheduler_pause_test.cpp scheduler_results_test.cpp scheduler_test.cpp task_history_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
@@ -144,7 +144,7 @@ taskwire_add_test(tools.producer-faults extra OWN_BROKER EVERY_VERSION
 taskwire_add_test(tools.worker-outage extra OWN_BROKER EVERY_VERSION
     COMMAND ${python} ${here}/worker_outage_test.py ${producer} ${worker} ${broker_sh}
         $<TARGET_FILE:taskwire_fault_proxy>)
-foreach(part IN ITEMS cluster lease silence)
+foreach(part IN ITEMS cluster lost_node lease silence)
     taskwire_add_test(tools.worker-${part} extra OWN_BROKER EVERY_VERSION_IF_LONG
         COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
         PROPERTIES TIMEOUT 1500)

@@ -243,3 +243,16 @@ TEST_CASE("paused publishers") {
     CHECK(describe_blocked(true, "") == "broker paused publishers; waiting");
     CHECK(describe_blocked(false, "") == "the broker accepts messages again");
 }
+
+TEST_CASE("of several hosts, a message names the one that has failed") {
+    advice_context cluster = context;
+    cluster.hosts = "mq1:5671, mq2:5671";
+    const auto problem_at_mq2 = [&cluster](std::error_code code) {
+        return advise(taskwire::close_reason{code, {}, false, {}, "mq2:5671"}, cluster).problem;
+    };
+    CHECK(problem_at_mq2(errc::heartbeat_missed) ==
+          "the broker at mq2:5671 has been silent for two heartbeats");
+    CHECK(problem_at_mq2(errc::login_refused) == "login refused for user 'app' at mq2:5671");
+    CHECK(problem_at_mq2(asio::error::connection_refused) ==
+          "no broker at mq2:5671 (tried mq1:5671, mq2:5671)");
+}

@@ -43,6 +43,12 @@ TEST_CASE("an answer is untrusted text") {
     CHECK(odd.version.size() == 255);
 }
 
+TEST_CASE("the standby queue is taken neither for a reply queue nor for a lease queue") {
+    CHECK(standby_queue_of("mails") == "mails.reply.standby-roll-call");
+    CHECK_FALSE(is_reply_queue(standby_queue_of("mails")));
+    CHECK_FALSE(is_lease_of("mails", standby_queue_of("mails")));
+}
+
 TEST_CASE("a question says whether the queue is paused, if the asker knows that") {
     CHECK(pause_in_question(make_question(true)) == true);
     CHECK(pause_in_question(make_question(false)) == false);

@@ -159,6 +159,8 @@ TEST_CASE("work is done when three empty samples agree") {
     CHECK_FALSE(is_done_after([](queue_status& of) { of.retry_queues["new"] = 0; }));
     CHECK_FALSE(is_done_after([](queue_status& of) { of.waiting.reset(); }));
     CHECK_FALSE(is_done_after([](queue_status& of) { of.silent_workers = 1; }));
+    CHECK_FALSE(
+        is_done_after([](queue_status& sample) { sample.coverage = roll_call_coverage::moving; }));
 }
 
 TEST_CASE("a missing task is hidden only if its queue may have rejected it, and not for ever") {

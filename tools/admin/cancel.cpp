@@ -35,7 +35,7 @@ class canceller {
           queue_(options.queue),
           search_(options.selection),
           reader_(run.pool(), options.reader),
-          workers_(run, reader_.connection(), queue_, options.selection, options.reader.answer_time,
+          workers_(run, reader_.locator(), queue_, options.selection, options.reader.answer_time,
                    [this](const found_task& task, const std::string& worker) {
                        record(task.id, task.is_running ? "running" : "prefetched", worker);
                    }),

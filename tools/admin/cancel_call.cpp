@@ -52,12 +52,12 @@ std::vector<task_selection> split_selection(task_selection selection) {
 
 } // namespace
 
-cancel_call::cancel_call(session& run, control_channel& control, const std::string& queue,
+cancel_call::cancel_call(session& run, status::roll_call_locator& locator, std::string queue,
                          const task_selection& selection, std::chrono::milliseconds answer_time,
                          task_handler on_found)
     : session_(run),
-      control_(control),
-      address_(roll_call_queue_of(queue)),
+      locator_(locator),
+      queue_(std::move(queue)),
       answer_time_(answer_time),
       on_found_(std::move(on_found)),
       parts_(split_selection(selection)),
@@ -124,12 +124,13 @@ asio::awaitable<void> cancel_call::ask() {
     request_.part.reset();
     if (request_.part_number < parts_.size())
         request_.part = parts_[request_.part_number];
-    status::roll_call call{.address = address_, .question = make_cancel_question(request_)};
+    status::roll_call call{.address = roll_call_queue_of(queue_),
+                           .question = make_cancel_question(request_)};
     try {
-        call.listener_count = co_await count_listeners();
+        co_await find_listeners(call);
         co_await caller_.ask(std::span(&call, 1), answer_time_);
         if (call.answers.size() < call.listener_count) // a worker may have left meanwhile
-            call.listener_count = co_await count_listeners();
+            co_await find_listeners(call);
     } catch (const error& fault) {
         if (!is_channel_error(fault))
             throw;
@@ -141,11 +142,13 @@ asio::awaitable<void> cancel_call::ask() {
         add_answer(each);
     problem_.clear();
     if (call.refusal)
-        problem_ =
-            "cannot ask the workers: " + advise(*call.refusal, session_.context(address_)).problem;
+        problem_ = "cannot ask the workers: " +
+                   advise(*call.refusal, session_.context(call.address)).problem;
     else if (call.answers.size() < call.listener_count)
         problem_ = status::count_of(call.listener_count - call.answers.size(), "worker") +
                    " did not answer in time (see --within)";
+    else if (call.coverage == status::roll_call_coverage::unknown)
+        problem_ = status::describe_gap(queue_, call.coverage);
     std::erase_if(workers_, [this](const auto& each) {
         const participant& worker = each.second;
         const bool has_left = !worker.has_answered && problem_.empty();
@@ -155,9 +158,11 @@ asio::awaitable<void> cancel_call::ask() {
     });
 }
 
-asio::awaitable<std::size_t> cancel_call::count_listeners() {
-    const auto counts = co_await read_counts(control_, address_);
-    co_return counts ? counts->consumers : 0;
+asio::awaitable<void> cancel_call::find_listeners(status::roll_call& call) {
+    const status::roll_call_site site = co_await locator_.locate(queue_);
+    call.address = site.address;
+    call.listener_count = site.listener_count.value_or(0);
+    call.coverage = site.coverage;
 }
 
 void cancel_call::add_answer(const worker_report& answer) {

@@ -2,6 +2,7 @@
 
 #include <admin/session.hpp>
 #include <io/async_mutex.hpp>
+#include <status/roll_call_locator.hpp>
 #include <status/roll_caller.hpp>
 
 #include <chrono>
@@ -22,7 +23,7 @@ class cancel_call {
     using task_handler = std::function<void(const found_task&, const std::string&)>;
 
     /// *Errors*: throws usage_error if the selection does not fit into a request.
-    cancel_call(session& run, control_channel& control, const std::string& queue,
+    cancel_call(session& run, status::roll_call_locator& locator, std::string queue,
                 const task_selection& selection, std::chrono::milliseconds answer_time,
                 task_handler on_found);
 
@@ -46,7 +47,7 @@ class cancel_call {
 
   private:
     asio::awaitable<void> ask();
-    asio::awaitable<std::size_t> count_listeners();
+    asio::awaitable<void> find_listeners(status::roll_call& call);
     void add_answer(const worker_report& answer);
     /// The first part of the selection that some worker lacks.
     std::uint64_t next_part() const;
@@ -59,8 +60,8 @@ class cancel_call {
     };
 
     session& session_;
-    control_channel& control_;
-    std::string address_;
+    status::roll_call_locator& locator_;
+    std::string queue_;
     std::chrono::milliseconds answer_time_;
     task_handler on_found_;
     std::vector<task_selection> parts_;

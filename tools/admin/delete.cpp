@@ -107,16 +107,22 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
     if (of.problem && !has_leftovers)
         return of.problem;
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
-    if (workers > 0 || of.consumers > 0U)
+    if (workers > 0)
         return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                  workers > 0
-                                      ? status::count_of(workers, "worker")
-                                      : status::count_of(of.consumers.value_or(0), "consumer")),
+                                  status::count_of(workers, "worker")),
                       "stop them first; taskwire status lists the workers", exit_code::temporary};
+    if (of.consumers > 0U)
+        return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
+                                  status::count_of(of.consumers.value_or(0), "consumer")),
+                      fmt::format("stop them first; {}", status::dead_node_hint),
+                      exit_code::temporary};
     if (!state.limits_in_use.empty())
         return advice{
             fmt::format("nothing was deleted: workers are using '{}'", state.limits_in_use.front()),
             "stop all workers with that limit first", exit_code::temporary};
+    if (of.coverage != status::roll_call_coverage::complete)
+        return advice{"nothing was deleted: " + status::describe_gap(of.queue, of.coverage),
+                      "try again when that node is running", exit_code::unavailable};
     if (!of.notes.empty())
         return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
     if (state.has_schedule && !options.takes_schedules)

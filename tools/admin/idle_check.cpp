@@ -2,6 +2,7 @@
 
 #include <broker/queues.hpp>
 #include <status/queue_status.hpp>
+#include <status/roll_call_locator.hpp>
 #include <status/roll_caller.hpp>
 
 #include <algorithm>
@@ -13,10 +14,9 @@ namespace {
 constexpr std::chrono::milliseconds steady_time{200};
 constexpr std::chrono::seconds idle_answer_time{1};
 
-asio::awaitable<std::vector<worker_report>> ask_workers_of(control_channel& by, std::string queue) {
-    status::roll_call call{.address = roll_call_queue_of(queue)};
-    const auto listeners = co_await read_counts(by, call.address);
-    call.listener_count = listeners ? listeners->consumers : 0;
+asio::awaitable<std::vector<worker_report>> ask_workers_at(control_channel& by,
+                                                           status::roll_call_site site) {
+    status::roll_call call{site.address, site.listener_count.value_or(0)};
     if (call.listener_count == 0)
         co_return call.answers;
     co_await by.disconnect(); // the roll call needs a connection
@@ -36,7 +36,11 @@ asio::awaitable<bool> is_queue_idle(control_channel& by, std::string queue) {
         if (!before)
             co_return false;
         status::queue_status found{.queue = queue, .consumers = before->consumers};
-        found.workers = co_await ask_workers_of(by, queue);
+        status::roll_call_locator locator(by);
+        const status::roll_call_site site = co_await locator.locate(queue);
+        if (site.coverage == status::roll_call_coverage::unknown)
+            co_return false;
+        found.workers = co_await ask_workers_at(by, site);
         if (found.other_consumers() != 0U ||
             !std::ranges::all_of(found.workers, &worker_report::is_paused))
             co_return false;

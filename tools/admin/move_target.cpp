@@ -4,6 +4,7 @@
 #include <broker/queue_stats.hpp>
 #include <broker/queue_traits.hpp>
 #include <browse/queue_pass.hpp>
+#include <status/roll_call_locator.hpp>
 #include <status/status_text.hpp>
 
 #include <fmt/format.h>
@@ -242,12 +243,12 @@ asio::awaitable<std::uint32_t> move_target::read_length() {
 
 /// Workers that poll are no consumers, but they have a queue for the roll call.
 asio::awaitable<void> move_target::look_for_workers() {
-    const std::string address = roll_call_queue_of(queue_);
     if (has_readers_)
         co_return;
     try {
-        const auto listeners = co_await read_counts(by_, address);
-        has_readers_ = listeners.has_value();
+        status::roll_call_locator locator(by_);
+        const status::roll_call_site site = co_await locator.locate(queue_);
+        has_readers_ = site.is_in_use();
         if (has_readers_) {
             const bool is_paused = co_await read_pause(by_, queue_);
             has_readers_ = !is_paused;

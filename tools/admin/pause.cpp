@@ -85,8 +85,7 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
 /// For a queue whose roll call is impossible, as it is at a limit on connections. Its workers read
 /// the marker when they declare the queue of the roll call again.
 asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& by,
-                                                 std::string queue) {
-    const std::string address = roll_call_queue_of(queue);
+                                                 std::string queue, std::string address) {
     const spec::queue::delete_ request{.queue = address};
     try {
         co_await by.request(request);
@@ -118,8 +117,9 @@ asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
     const std::vector<status::queue_status> after = co_await reader.read(names);
     for (const status::queue_status& each : after) {
         report_change(run.log(), each, pauses);
-        if (!each.silent_workers)
-            co_await announce_without_roll_call(run.log(), reader.connection(), each.queue);
+        if (each.roll_call_refusal)
+            co_await announce_without_roll_call(run.log(), reader.connection(), each.queue,
+                                                each.roll_call_queue);
     }
     co_return to_int(exit_code::ok);
 }

@@ -2,6 +2,7 @@
 
 #include <broker/queue_traits.hpp>
 #include <browse/unknown_outcome.hpp>
+#include <status/roll_call_locator.hpp>
 #include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>
 #include <units/number.hpp>
@@ -68,13 +69,13 @@ std::string failed_queue_named_in(const table& arguments, const std::string& que
 
 asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue,
                                           std::string failed, broker_version version) {
-    const std::string roll_call = roll_call_queue_of(queue);
     const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
     if (has_failed_queue)
         co_return true;
     try {
-        const auto counts = co_await read_counts(by, roll_call);
-        co_return counts.has_value();
+        status::roll_call_locator locator(by);
+        const status::roll_call_site site = co_await locator.locate(queue);
+        co_return site.is_in_use();
     } catch (const error& fault) {
         if (!is_channel_error(fault))
             throw;

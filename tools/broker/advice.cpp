@@ -328,6 +328,14 @@ advice on_system_code(std::error_code code, const advice_context& context) {
     return {fmt::format("{}: {}", context.hosts, code.message()), {}, exit_code::unavailable};
 }
 
+/// After these, the next host is tried. So the error is that of the last one.
+bool is_failure_to_connect(std::error_code code) {
+    return code == asio::error::connection_refused || code == asio::error::host_not_found ||
+           code == asio::error::no_data || code == asio::error::host_not_found_try_again ||
+           code == asio::error::timed_out || code == asio::error::host_unreachable ||
+           code == asio::error::network_unreachable || code == errc::handshake_timed_out;
+}
+
 } // namespace
 
 advice_context make_advice_context(std::string tool, const connect_options& to, std::string queue) {
@@ -355,9 +363,14 @@ advice advise(const error& fault, const advice_context& context) {
 }
 
 advice advise(const close_reason& why, const advice_context& context) {
-    if (why.code.category() == reply_category())
-        return on_reply_code(why, context);
-    return advise(why.code, why.text, context);
+    advice_context narrowed = context;
+    if (!why.endpoint.empty())
+        narrowed.hosts = why.endpoint;
+    advice result = why.code.category() == reply_category() ? on_reply_code(why, narrowed)
+                                                            : advise(why.code, why.text, narrowed);
+    if (narrowed.hosts != context.hosts && is_failure_to_connect(why.code))
+        result.problem += fmt::format(" (tried {})", context.hosts);
+    return result;
 }
 
 advice missing_queue(const std::string& queue) {

@@ -32,6 +32,7 @@ struct advice {
 
 /// `text` is the broker's text (close_reason::text), or ours; "" if there are none.
 advice advise(std::error_code code, std::string_view text, const advice_context& context);
+/// These name only the host that has failed, if the error tells which.
 advice advise(const error& fault, const advice_context& context);
 advice advise(const close_reason& why, const advice_context& context);
 advice missing_queue(const std::string& queue);

@@ -30,14 +30,18 @@ constexpr std::chrono::milliseconds channel_count_lag{200};
 /// Requests that were sent before the optional channels had closed can fail for this long.
 constexpr std::chrono::seconds release_time_max{2};
 constexpr std::chrono::seconds credentials_interval{1};
+/// RabbitMQ 4 holds a request to a queue on a dead node for a minute, and its channel stays open
+/// meanwhile. Source: RabbitMQ 4.3.5, rabbit_amqqueue.erl, with/4.
+constexpr std::chrono::seconds probe_time_max{90};
 
 /// Its internal backend ignores the request, so a password does no harm.
 /// Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
 constexpr broker_version knows_update_secret{3, 8, 0};
 
 /// Of a connection's name, by purpose.
-constexpr std::array name_suffixes{
-    "", " (replies)", " (copies)", " (copies)", " (roll call)", " (permits)", " (login)"};
+constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
+                                   " (copies)",  " (roll call)", " (probe)",
+                                   " (permits)", " (login)"};
 
 } // namespace
 
@@ -196,9 +200,12 @@ connect_options connection_pool::options_for(purpose use, const connection_ptr& 
     connect_options result = to_;
     result.protocol.connection_name += name_suffixes.at(static_cast<std::size_t>(use));
     if (use != purpose::main) {
-        result.protocol.request_timeout = answer_time_max;
+        result.protocol.request_timeout = use == purpose::probe ? probe_time_max : answer_time_max;
         result.protocol.close_timeout = close_time_max;
     }
+    const auto is_latest = [this](const endpoint& each) { return to_string(each) == latest_host_; };
+    std::ranges::rotate(result.endpoints, std::ranges::find_if(result.endpoints, is_latest));
+    result.on_connected = [this](const endpoint& host) { latest_host_ = to_string(host); };
     const std::weak_ptr weak = connection;
     result.credentials_provider = [this, weak](proto::credentials& login) {
         login = credentials_.for_login();

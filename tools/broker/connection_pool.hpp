@@ -24,6 +24,7 @@ enum class purpose {
     control,   // questions about queues, and all that a worker publishes
     copies,    // of failed, peek and move
     roll_call, // during an alarm, or to look for spare channels
+    probe,     // waits for the answer of a queue whose node is down
     permits,   // of shared limits
     login,     // to try new credentials
 };
@@ -35,7 +36,8 @@ enum class sharing { allowed, never };
 ///
 /// Each purpose gets a connection when it first needs one. If that is refused, for whatever reason,
 /// it shares one that is open. After the first refusal of a channel, optional channels are closed
-/// for good, and their users take turns on a control_channel.
+/// for good, and their users take turns on a control_channel. A new connection starts with the host
+/// that has accepted the last one, so that a silent host delays only the first.
 /// *Lifetimes*: it must outlive the run of the event loop; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
 class connection_pool {
@@ -52,6 +54,8 @@ class connection_pool {
 
     const strand& executor() const { return strand_; }
     const connect_options& broker() const { return to_; }
+    /// The "host:port" that has accepted the latest login; "" before the first.
+    const std::string& latest_host() const { return latest_host_; }
     /// The latest ones that have logged in.
     const proto::credentials& credentials() const { return credentials_.accepted(); }
 
@@ -147,6 +151,7 @@ class connection_pool {
 
     strand strand_;
     connect_options to_;
+    std::string latest_host_; // that has accepted a login
     reporter& log_;
     credential_store credentials_;
     alarm_clock credentials_timer_;

@@ -17,6 +17,13 @@ namespace {
 
 constexpr std::chrono::seconds queue_pause{1};
 
+/// In one clause, which does not repeat that the connection is lost.
+std::string explain_outage(const close_reason& why, const advice_context& context) {
+    if (why.code == asio::error::eof || why.code == errc::connection_lost)
+        return (why.endpoint.empty() ? context.hosts : why.endpoint) + " has disconnected";
+    return advise(why, context).problem;
+}
+
 } // namespace
 
 connection_watch::connection_watch(const strand& executor, reporter& say, advice_context context,
@@ -44,17 +51,18 @@ void connection_watch::on_ended() {
 
 void connection_watch::on(const client_event::lost& event) {
     ++loss_count_;
-    refusal_ = explain(event.why);
+    advice_context lost_host = context_; // the others have not been tried yet
+    lost_host.hosts = event.why.endpoint;
+    refusal_ = explain_outage(event.why, lost_host);
     is_connected_ = false;
     // A queue that does not answer may cost the connection: that is one trouble.
     is_told_ = is_told_ || is_quiet_ || !away_since_.empty();
     if (!std::exchange(is_told_, true))
-        say_.warning(
-            fmt::format("connection lost: {}; trying again{}", explain(event.why), for_how_long()));
+        say_.warning(fmt::format("connection lost: {}; trying again{}", refusal_, for_how_long()));
 }
 
 void connection_watch::on(const client_event::waiting& event) {
-    const std::string problem = explain(event.why);
+    const std::string problem = explain_outage(event.why, context_);
     const bool is_new_refusal =
         proto::is_fatal(event.why.code) && std::exchange(refusal_, problem) != problem;
     if (!std::exchange(is_told_, true) || (is_new_refusal && !is_quiet_))
@@ -110,13 +118,6 @@ void connection_watch::give_up_binding(const std::string& problem) {
     say_.error(problem, fmt::format("fix that, then restart {}; until then the queue may miss "
                                     "messages from the exchange",
                                     context_.tool));
-}
-
-/// In one clause, which does not repeat that the connection is lost.
-std::string connection_watch::explain(const close_reason& why) const {
-    if (why.code == asio::error::eof || why.code == errc::connection_lost)
-        return context_.hosts + " has disconnected";
-    return advise(why, context_).problem;
 }
 
 std::string connection_watch::for_how_long() const {

@@ -70,7 +70,6 @@ class connection_watch {
     void on(const client_event::completed& event);
     std::string explain_bindings(std::span<const client_event::recovered::failure> refusals) const;
     void give_up_binding(const std::string& problem);
-    std::string explain(const close_reason& why) const;
     std::string for_how_long() const;
 
     strand strand_;

@@ -130,6 +130,17 @@ asio::awaitable<void> control_channel::drain() {
         co_await publisher_.drain(asio::redirect_error(asio::use_awaitable, ended));
 }
 
+asio::awaitable<reply<spec::queue::declare>> control_channel::request(timed_declare declaration) {
+    const async_mutex::guard alone = co_await open_alone();
+    try {
+        auto answer = co_await declare_in_time(publisher_, declaration);
+        co_return answer;
+    } catch (...) {
+        publisher_ = {};
+        throw;
+    }
+}
+
 asio::awaitable<got> control_channel::get(std::string_view queue,
                                           std::function<bool(const delivery&)> takes) {
     const async_mutex::guard alone = co_await open_alone();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <broker/connection_pool.hpp>
+#include <broker/timed_declare.hpp>
 #include <io/async_mutex.hpp>
 #include <io/wake_up.hpp>
 #include <task_format/message_copy.hpp>
@@ -57,6 +58,7 @@ class control_channel {
             throw;
         }
     }
+    asio::awaitable<reply<spec::queue::declare>> request(timed_declare declaration);
     /// Takes the oldest message out of a queue if `takes` says so; otherwise that goes back.
     /// Returns when the broker knows.
     asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);

@@ -1,5 +1,9 @@
 #pragma once
 
+#include <broker/broker_version.hpp>
+
+#include <nlohmann/json.hpp>
+
 #include <string>
 #include <string_view>
 
@@ -12,8 +16,12 @@ std::string quoted_for_pattern(std::string_view text);
 /// Matches `queue` and its other queues.
 std::string work_queue_pattern(const std::string& queue);
 
+/// The keys of the recommended policy. A broker refuses a key that it does not know.
+nlohmann::json safe_policy_definition(const broker_version& version);
+
 /// The command that sets a policy under which `queue` and its other queues lose no task. It
 /// replaces any other policy: RabbitMQ applies only the one with the highest priority.
-std::string safe_policy(const std::string& queue, const std::string& vhost);
+std::string safe_policy(const std::string& queue, const std::string& vhost,
+                        const broker_version& version);
 
 } // namespace taskwire::tools

@@ -46,7 +46,7 @@ std::string owner_of(const std::string& name) {
         return stem.substr(0, stem.rfind(stem.ends_with(".lease") ? ".lease" : ".retry"));
     }
     for (const std::string& suffix :
-         {failed_queue_of(""), schedule_queue_of(""), roll_call_queue_of("")})
+         {failed_queue_of(""), schedule_queue_of(""), roll_call_queue_of(""), standby_queue_of("")})
         if (name.ends_with(suffix))
             return name.substr(0, name.size() - suffix.size());
     return {};

@@ -13,9 +13,16 @@ bool refusal_may_overflow(std::string_view name, const connect_options& to,
 }
 
 /// `looked_up`: the name in a passive declare, whose refusal is then known without its text.
+void side_channel::rethrow(const error& fault, std::string_view looked_up) const {
+    constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
+    if (fault.code() == reply_code::internal_error && !looked_up.empty() &&
+        refusal_may_overflow(looked_up, broker(), not_found_text.size()))
+        throw error(failure{make_error_code(reply_code::not_found)});
+    throw fault;
+}
+
 template <class Method>
 asio::awaitable<reply<Method>> side_channel::send(Method method, std::string_view looked_up) const {
-    constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
     reply<Method> answer;
     try {
         if (own_.handle)
@@ -23,10 +30,21 @@ asio::awaitable<reply<Method>> side_channel::send(Method method, std::string_vie
         else
             answer = co_await control_->request(method);
     } catch (const error& fault) {
-        if (fault.code() == reply_code::internal_error && !looked_up.empty() &&
-            refusal_may_overflow(looked_up, broker(), not_found_text.size()))
-            throw error(failure{make_error_code(reply_code::not_found)});
-        throw;
+        rethrow(fault, looked_up);
+    }
+    co_return answer;
+}
+
+asio::awaitable<reply<spec::queue::declare>>
+side_channel::request(timed_declare declaration) const {
+    reply<spec::queue::declare> answer;
+    try {
+        if (own_.handle)
+            answer = co_await declare_in_time(own_.handle, declaration);
+        else
+            answer = co_await control_->request(declaration);
+    } catch (const error& fault) {
+        rethrow(fault, declaration.method.passive ? declaration.method.queue : std::string_view{});
     }
     co_return answer;
 }

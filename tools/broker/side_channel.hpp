@@ -32,6 +32,7 @@ class side_channel {
         : control_(&shared), own_(std::move(own)) {}
 
     asio::awaitable<reply<spec::queue::declare>> request(spec::queue::declare method) const;
+    asio::awaitable<reply<spec::queue::declare>> request(timed_declare declaration) const;
     asio::awaitable<reply<spec::exchange::declare>> request(spec::exchange::declare method) const;
     asio::awaitable<reply<spec::queue::delete_>> request(spec::queue::delete_ method) const;
     /// Counts the ready messages with a basic.get, which goes through the leader's log. Without a
@@ -47,6 +48,7 @@ class side_channel {
   private:
     template <class Method>
     asio::awaitable<reply<Method>> send(Method method, std::string_view looked_up) const;
+    [[noreturn]] void rethrow(const error& fault, std::string_view looked_up) const;
 
     control_channel* control_;
     pooled_channel own_;

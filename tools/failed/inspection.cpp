@@ -93,7 +93,8 @@ asio::awaitable<void> inspection::work() {
 asio::awaitable<void> inspection::inspect() {
     client_ = co_await pool_.open_main();
     co_await correct_names();
-    const browse::pass_end end = co_await pass_.run(client_, make_plan());
+    const table server = co_await client_.server_properties();
+    const browse::pass_end end = co_await pass_.run(client_, make_plan(version_of(server)));
     if (end == browse::pass_end::no_such_queue)
         co_await explain_missing_queue();
     if (end == browse::pass_end::alarm)
@@ -129,12 +130,12 @@ asio::awaitable<void> inspection::correct_names() {
 }
 
 /// `rm` goes on during an alarm, because it may be what ends the alarm.
-browse::pass_plan inspection::make_plan() {
+browse::pass_plan inspection::make_plan(const broker_version& version) {
     using browse::alarm_rule;
     return {.queue = options_.failed_queue,
             .keeping = {.copy = browse::copy_to_keep,
                         .prefers_requeue = is_altered_by_copying,
-                        .safe_policy = safe_policy(options_.queue, context_.vhost)},
+                        .safe_policy = safe_policy(options_.queue, context_.vhost, version)},
             .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
                         : options_.what == action::remove ? alarm_rule::requeue
                                                           : alarm_rule::requeue_if_free,

@@ -31,7 +31,7 @@ class inspection {
     asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<void> correct_names();
-    browse::pass_plan make_plan();
+    browse::pass_plan make_plan(const broker_version& version);
     asio::awaitable<void> treat_candidates();
     asio::awaitable<void> explain_missing_queue();
     asio::awaitable<bool> is_wanted();

@@ -144,12 +144,13 @@ asio::awaitable<void> publish_target::check_for_moved_tasks(client on, std::uint
             co_return;
         const std::string failed_queue = failed_queue_of(options_.queue);
         const auto failed = co_await count_ready(on, failed_queue);
+        const table server = co_await on.server_properties();
         if (work->ready + failed.value_or(0) >= confirmed)
             log_.warning(fmt::format(
                 "'{}' holds only {} of {} tasks; a policy with a length limit moved the others to "
                 "'{}', where they do not run; this policy prevents that: {}",
                 options_.queue, work->ready, confirmed, failed_queue,
-                safe_policy(options_.queue, context_.vhost)));
+                safe_policy(options_.queue, context_.vhost, version_of(server))));
     } catch (const error& fault) {
         log_.detail(fmt::format("cannot check '{}': {}", options_.queue, fault.what()));
     }

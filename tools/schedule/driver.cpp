@@ -190,9 +190,7 @@ asio::awaitable<void> driver::correct_clock(turn& active) {
             "no clock", fmt::format("cannot read the broker's clock, because queue '{}' does not "
                                     "return its dead letters; keep this machine's clock right. If "
                                     "an at-least-once policy applies, exempt the queue: {}",
-                                    active.state_queue(),
-                                    safe_policy(active.state_queue(),
-                                                make_advice_context(log_.tool(), to_, {}).vhost)));
+                                    active.state_queue(), policy_for(active.state_queue())));
     observe_clock();
     const std::chrono::seconds change = clock_.on_reading(reading, asked_at);
     if (change == 0s)
@@ -304,6 +302,8 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     const bool will_retry = work.backoff == 0s && has_entries;
     const std::chrono::seconds wait_max = will_retry ? first_wait_max : turn_wait_max;
     history shared = co_await work.active->acquire(wait_max);
+    const table server = co_await broker_.server_properties();
+    version_ = version_of(server);
     observe_clock();
     if (clock_.needs_reading(clock::now()))
         co_await correct_clock(*work.active);
@@ -336,10 +336,13 @@ void driver::report_missing_history(const std::string& queue, const lane& work) 
                          : fmt::format("queue '{}' holds no state, so its entries start from now; "
                                        "unless this is their first start, missed runs are lost",
                                        state_queue);
-    const advice_context context = make_advice_context(log_.tool(), to_, queue);
     log_.important_warning(
         fmt::format("{}. If a message-ttl or expires policy applies, exempt the queue: {}", problem,
-                    safe_policy(state_queue, context.vhost)));
+                    policy_for(state_queue)));
+}
+
+std::string driver::policy_for(const std::string& state_queue) const {
+    return safe_policy(state_queue, to_.protocol.virtual_host, version_);
 }
 
 void driver::on_turn_failed(lane& work, const advice& why) {

@@ -63,6 +63,7 @@ class driver {
     asio::awaitable<void> run_turn(std::string queue, lane& work);
     asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
     void report_missing_history(const std::string& queue, const lane& work);
+    std::string policy_for(const std::string& state_queue) const;
     void on_turn_failed(lane& work, const advice& why);
 
     void fail(const advice& why);
@@ -82,6 +83,7 @@ class driver {
     connection_watch watch_;
     run_log run_log_;
     client broker_;
+    broker_version version_; // at the last turn
     publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;

@@ -14,7 +14,8 @@ namespace {
 
 bool has_no_work(const queue_status& of) {
     return of.ready == 0U && of.waiting == 0U && of.failed &&
-           of.total(&worker_report::running) == 0U && of.total(&worker_report::prefetched) == 0U;
+           of.coverage == roll_call_coverage::complete && of.total(&worker_report::running) == 0U &&
+           of.total(&worker_report::prefetched) == 0U;
 }
 
 std::string fingerprint_of(const std::vector<queue_status>& sample) {
@@ -41,7 +42,8 @@ std::string why_uncertain(const queue_status& of) {
                " did not answer the roll call, and may hold tasks (to answer, a worker must be "
                "allowed to declare '" +
                roll_call_queue_of(of.queue) +
-               "', and have neither --must-exist nor --no-roll-call)";
+               "', and have neither --must-exist nor --no-roll-call); " +
+               std::string(dead_node_hint);
     return {};
 }
 

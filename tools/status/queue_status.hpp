@@ -36,6 +36,13 @@ enum class name_source {
     listing, // of the management API
 };
 
+/// Whether all workers that take part in roll calls listen where the questions went.
+enum class roll_call_coverage {
+    complete,
+    moving,  // a node has just stopped or returned, and some may still be changing queues
+    unknown, // a node does not answer, and some may not have noticed
+};
+
 /// A queue and its workers at one moment. All views of a queue are made from this.
 struct queue_status {
     std::string queue;
@@ -55,6 +62,10 @@ struct queue_status {
     count silent_workers = {};           // they take part in roll calls, but have not answered
     std::vector<std::string> notes = {}; // why something is unknown
     bool is_partial = false;             // nobody has asked for `waiting` and `failed`
+
+    std::string roll_call_queue = {};
+    roll_call_coverage coverage = roll_call_coverage::complete;
+    std::optional<error> roll_call_refusal = {}; // why the questions could not be sent
 
     void add_note(const std::string& text) {
         if (std::ranges::count(notes, text) == 0)

@@ -2,7 +2,7 @@
 
 #include <broker/connection_pool.hpp>
 #include <io/wake_up.hpp>
-#include <task_format/roll_call.hpp>
+#include <status/queue_status.hpp>
 
 #include <taskwire/rpc_client.hpp>
 
@@ -20,6 +20,7 @@ struct roll_call {
     std::string address;            // the queue from which its workers take questions
     std::size_t listener_count = 0; // its consumers
     std::string question = make_question(std::nullopt);
+    roll_call_coverage coverage = roll_call_coverage::complete;
 
     std::vector<worker_report> answers = {};
     std::optional<error> refusal = {}; // why the questions could not be sent

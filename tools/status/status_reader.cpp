@@ -23,7 +23,7 @@ constexpr std::chrono::seconds listing_interval{5};
 } // namespace
 
 status_reader::status_reader(connection_pool& pool, reader_options options)
-    : options_(std::move(options)), by_(pool), caller_(pool) {
+    : options_(std::move(options)), by_(pool), locator_(by_, options_.answer_time), caller_(pool) {
     if (auto address = management::resolve_api(options_.api_url, pool.broker()))
         api_.emplace(pool, *std::move(address));
 }
@@ -198,7 +198,7 @@ asio::awaitable<std::vector<queue_status*>>
 status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
     std::vector<roll_call> calls;
     for (const queue_status* each : queues) {
-        roll_call call = co_await prepare_roll_call(*each);
+        roll_call call = co_await prepare_roll_call(*each, how);
         calls.push_back(std::move(call));
     }
     co_await caller_.ask(calls, options_.answer_time);
@@ -213,7 +213,7 @@ status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
     co_return doubtful;
 }
 
-asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of) {
+asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of, rigor effort) {
     roll_call call{.address = roll_call_queue_of(of.queue),
                    .question = make_question(of.is_paused)};
     if (clock::time_point& due = histories_[of.queue].roll_call_due; clock::now() >= due) {
@@ -221,11 +221,24 @@ asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& 
         if (is_known_as_missing(call.address))
             refusals_.erase(call.address);
     }
+    if (is_known_as_missing(call.address))
+        co_return call;
+    if (const error* known = refusals_.find(call.address, clock::now())) {
+        call.refusal.emplace(*known);
+        co_return call;
+    }
     try {
-        const queue_answer answer = co_await ask_for(call.address, false);
-        if (const auto* counts = std::get_if<queue_counts>(&answer))
-            call.listener_count = counts->consumers;
+        const roll_call_site site = co_await locator_.locate(of.queue, effort);
+        if (site.is_in_use())
+            refusals_.erase(call.address);
+        else if (site.coverage == roll_call_coverage::complete)
+            refusals_.add(call.address, refusal_cache::not_found(), clock::now());
+        call.address = site.address;
+        call.listener_count = site.listener_count.value_or(0);
+        call.coverage = site.coverage;
     } catch (const error& fault) {
+        if (fault.code() == reply_code::access_refused)
+            refusals_.add(call.address, fault, clock::now());
         call.refusal.emplace(fault);
     }
     co_return call;
@@ -239,12 +252,19 @@ void status_reader::add_answers(queue_status& of, roll_call call) {
     if (call.is_unroutable)
         call.listener_count = 0;
     of.silent_workers = call.listener_count - std::min(call.listener_count, of.workers.size());
+    of.roll_call_queue = call.address;
+    of.coverage = call.coverage;
+    of.roll_call_refusal = call.refusal;
+    if (call.coverage == roll_call_coverage::unknown) {
+        of.silent_workers.reset();
+        of.add_note(describe_gap(of.queue, call.coverage));
+    }
     const bool is_forbidden = call.refusal && call.refusal->code() == reply_code::access_refused;
     if (!call.refusal)
         return;
     of.silent_workers.reset();
     of.add_note("cannot ask the workers: " + advise_on(*call.refusal, of.queue).problem);
-    if (is_forbidden && call.listener_count > 0) // otherwise ask_for() has added it
+    if (is_forbidden && call.listener_count > 0) // otherwise prepare_roll_call() has added it
         refusals_.add(call.address, *call.refusal, clock::now());
 }
 

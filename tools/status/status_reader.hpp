@@ -3,6 +3,7 @@
 #include <broker/side_by_side.hpp>
 #include <status/queue_status.hpp>
 #include <status/refusal_cache.hpp>
+#include <status/roll_call_locator.hpp>
 #include <status/roll_caller.hpp>
 #include <status/vhost_listing.hpp>
 #include <task_format/retry_delays.hpp>
@@ -55,6 +56,7 @@ class status_reader {
     void close();
 
     control_channel& connection() { return by_; }
+    roll_call_locator& locator() { return locator_; }
     /// Null without --api-url.
     management::api* api() { return api_ ? &*api_ : nullptr; }
     std::string failed_queue_for(const std::string& queue) const;
@@ -83,7 +85,7 @@ class status_reader {
     asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor how);
     asio::awaitable<std::vector<queue_status*>> call_roll(std::vector<queue_status*> queues,
                                                           rigor how);
-    asio::awaitable<roll_call> prepare_roll_call(const queue_status& of);
+    asio::awaitable<roll_call> prepare_roll_call(const queue_status& of, rigor effort);
     void add_answers(queue_status& of, roll_call call);
     void learn_from(const queue_status& of);
     asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
@@ -101,6 +103,7 @@ class status_reader {
 
     reader_options options_;
     control_channel by_;
+    roll_call_locator locator_;
     roll_caller caller_;
     refusal_cache refusals_;
     std::map<std::string, history> histories_;

@@ -100,7 +100,8 @@ std::vector<std::string> remarks_on(const queue_status& of) {
     if (const std::uint64_t silent = of.silent_workers.value_or(0); silent > 0)
         add(fmt::format("{} did not answer in time", count_of(silent, "worker")));
     if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
-        add(fmt::format("no answer accounts for {}, such as older workers or other clients",
+        add(fmt::format("no answer accounts for {}, such as older workers, other clients or those "
+                        "of a dead node",
                         count_of(others, "consumer")));
     for (const std::string& each : of.notes)
         add(each);

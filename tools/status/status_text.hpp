@@ -11,6 +11,12 @@
 /// The output of `status`, as pure functions.
 namespace taskwire::tools::status {
 
+/// For consumers that no worker accounts for. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
+/// query_stat/1.
+inline constexpr std::string_view dead_node_hint =
+    "if a cluster node has died, its consumers count until you start that node, or remove it with "
+    "rabbitmqctl forget_cluster_node";
+
 /// "?" if it is unknown.
 std::string spell_count(count number);
 

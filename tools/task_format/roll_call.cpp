@@ -86,11 +86,15 @@ std::string roll_call_queue_of(const std::string& queue) {
     return queue + ".roll-call";
 }
 
-planned_queue plan_roll_call_queue(const std::string& queue) {
+std::string standby_queue_of(const std::string& queue) {
+    return queue + ".reply.standby-roll-call";
+}
+
+planned_queue plan_roll_call_queue(std::string name) {
     table arguments;
     arguments.append("x-queue-type", "classic");
     arguments.append("x-expires", unused_roll_call_ms);
-    return {roll_call_queue_of(queue), std::move(arguments)};
+    return {std::move(name), std::move(arguments)};
 }
 
 std::string pause_marker_of(const std::string& queue) {

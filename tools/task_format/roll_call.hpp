@@ -20,8 +20,11 @@ namespace taskwire::tools {
 
 /// All workers of `queue` consume from this one, and get its questions in turn.
 std::string roll_call_queue_of(const std::string& queue);
-/// *Errors*: throws queue_name_error.
-planned_queue plan_roll_call_queue(const std::string& queue);
+/// Takes its place while its node is down. The permissions of earlier releases cover this name, and
+/// those releases take it neither for a reply queue nor for a lease queue.
+std::string standby_queue_of(const std::string& queue);
+/// `name` is one of those two. *Errors*: throws queue_name_error.
+planned_queue plan_roll_call_queue(std::string name);
 
 /// The queue is paused while an exchange of this name exists. Unlike a queue, an exchange is on
 /// every node, and no policy or queue limit applies to it.

@@ -143,7 +143,7 @@ policy plan_safe_policy(const topology_options& options, const policy_set& exist
                   .pattern = fmt::format("{}", fmt::join(patterns, "|")),
                   .apply_to = "queues",
                   .priority = 100,
-                  .definition = {{"overflow", "reject-publish"}}};
+                  .definition = safe_policy_definition(existing.version)};
     while (std::ranges::count(existing.policies, result.name, &policy::name) > 0)
         result.name += "-safe";
     for (const policy& each : existing.policies)

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <broker/advice.hpp>
-#include <broker/policy.hpp>
 #include <task_format/format.hpp>
 #include <task_format/queue_traits.hpp>
 #include <task_format/roll_call.hpp>
@@ -31,8 +30,7 @@ struct work_queue {
           name(options.queues[index].name),
           failed(options.queues[index].failed),
           context(make_advice_context(log.tool(), over.control().broker(), name)),
-          retries(over.executor(), counter, outages, log, name, options.retries.delays.times,
-                  safe_policy(name, context.vhost)),
+          retries(over.executor(), counter, outages, log, name, options.retries.delays.times),
           copies(over.control(), {name, failed, !options.shared.must_exist}, log,
                  {on_refused, std::bind_front(&retry_monitor::on_retry, &retries),
                   std::bind_front(&retry_monitor::on_missing, &retries)}),

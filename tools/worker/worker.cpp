@@ -218,7 +218,7 @@ asio::awaitable<void> worker::open_next_queue() {
 }
 
 void worker::start_work() {
-    say_.detail(fmt::format("working on {} at {}", names_of(queues_), context_.hosts));
+    say_.detail(fmt::format("working on {} at {}", names_of(queues_), over_.latest_host()));
     driver_.start();
     monitor_.on_working();
     services_.start(monitor_);

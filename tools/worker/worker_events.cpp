@@ -95,6 +95,7 @@ void worker::on_connection_event(const any_client_event& event) {
         for (pause_watch& each : pauses_)
             each.on_disconnected();
         roll_calls_.stop_listening();
+        empty_check_.on_disconnected();
         driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)
@@ -103,6 +104,7 @@ void worker::on_connection_event(const any_client_event& event) {
     if (std::holds_alternative<client_event::recovered>(event)) {
         driver_.on_reconnected();
         monitor_.on_reconnected();
+        empty_check_.on_reconnected();
         services_.on_reconnected();
     }
 }

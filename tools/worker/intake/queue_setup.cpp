@@ -1,6 +1,7 @@
 #include <worker/intake/queue_setup.hpp>
 
 #include <broker/broker_version.hpp>
+#include <broker/policy.hpp>
 #include <broker/queues.hpp>
 #include <broker/related_queues.hpp>
 #include <task_format/format.hpp>
@@ -94,6 +95,7 @@ asio::awaitable<setup_result> set_up(connections& over, work_queue& queue,
     const table server = co_await on.server_properties();
     if (const std::string_view warning = dead_letter_warning(server); !warning.empty())
         say.warning_once(warning);
+    queue.retries.set_policy(safe_policy(queue.name, queue.context.vhost, version_of(server)));
     const std::vector<binding> bindings = bindings_of(options.shared);
     queue_inspection found{{.is_quorum = options.shared.type == queue_type::quorum}};
     const bool is_there = co_await may_exist(on, queue.name);

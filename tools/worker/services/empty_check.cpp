@@ -25,7 +25,19 @@ advice advise_on_check(const work_queue& queue, const error& refusal) {
 } // namespace
 
 empty_check::empty_check(const service_context& context)
-    : service(context.executor), context_(context), retries_(context.queues.size()) {}
+    : service(context.executor), context_(context), retries_(context.queues.size()) {
+    for (const work_queue& each : context.queues)
+        dead_nodes_.emplace_back(context, each);
+}
+
+void empty_check::on_disconnected() {
+    std::ranges::for_each(dead_nodes_, &dead_node_check::on_disconnected);
+}
+
+void empty_check::on_reconnected() {
+    for (dead_node_check& each : dead_nodes_)
+        each.deliveries().on_reconnected(clock::now());
+}
 
 // --- retries that the broker holds back
 
@@ -63,6 +75,8 @@ void empty_check::on_retried(const scheduling::task_event& retried) {
 }
 
 void empty_check::on_delivery(std::size_t queue, const scheduling::task_facts& task) {
+    if (context_.options.exit_when_empty)
+        dead_nodes_[queue].deliveries().on_delivery(task, clock::now());
     if (task.identity.attempt > 1) // it removes one; several tasks can have the same id
         retries_[queue].due_by_attempt.extract({task.id, task.identity.attempt});
 }
@@ -132,23 +146,18 @@ bool empty_check::are_retries_back(const work_queue& queue) {
 /// A task moves from a retry queue to its work queue, so the work queues are checked after those.
 /// They are also checked first: while one has tasks, the retry queues do not matter.
 asio::awaitable<empty_check::finding> empty_check::check() {
-    enum class step { work_queue, retry_queues, proof, held_back };
     finding result;
     const auto may_be_moving = [](const work_queue& each) { return each.retries.may_be_moving(); };
     if (std::ranges::any_of(context_.queues, may_be_moving))
         co_return result;
-    for (const step next : {step::work_queue, step::retry_queues, step::proof, step::held_back}) {
+    for (const step next :
+         {step::work_queue, step::retry_queues, step::dead_node, step::proof, step::held_back}) {
         for (work_queue& each : context_.queues) {
             if (each.loss)
                 continue;
             bool is_empty = false;
             try {
-                if (next == step::retry_queues)
-                    is_empty = co_await are_retry_queues_empty(each);
-                else if (next == step::held_back)
-                    is_empty = are_retries_back(each);
-                else
-                    is_empty = co_await is_queue_empty(each, next == step::proof);
+                is_empty = co_await finds_no_task(each, next);
             } catch (const error& fault) { // consumers and fetchers report their own errors
                 if (fault.code() == reply_code::access_refused)
                     result.refusal = advise_on_check(each, fault);
@@ -159,6 +168,25 @@ asio::awaitable<empty_check::finding> empty_check::check() {
     }
     result.is_empty = true;
     co_return result;
+}
+
+asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
+    dead_node_check& dead_node = dead_nodes_[queue.number];
+    bool is_empty = false;
+    if (next == step::retry_queues) {
+        is_empty = co_await are_retry_queues_empty(queue);
+    } else if (next == step::dead_node) {
+        const bool may_hold_tasks = co_await dead_node.may_hold_tasks();
+        is_empty = !may_hold_tasks;
+    } else if (next == step::held_back) {
+        is_empty = are_retries_back(queue);
+    } else {
+        dead_node.deliveries().on_question();
+        is_empty = co_await is_queue_empty(queue, next == step::proof);
+        if (is_empty && context_.tasks.is_idle())
+            dead_node.deliveries().on_answer();
+    }
+    co_return is_empty;
 }
 
 /// If the consumers have all channels that the user may open, they lend one: they are idle.

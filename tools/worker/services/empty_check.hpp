@@ -1,10 +1,12 @@
 #pragma once
 
 #include <status/hidden_tasks.hpp>
+#include <worker/services/dead_node_check.hpp>
 #include <worker/services/service.hpp>
 #include <worker/services/service_context.hpp>
 
 #include <cstddef>
+#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -28,13 +30,19 @@ class empty_check : public service {
     /// `retried` is an event of that kind.
     void on_retried(const scheduling::task_event& retried);
     void on_delivery(std::size_t queue, const scheduling::task_facts& task);
+    /// Call it before the scheduler learns of the loss.
+    void on_disconnected();
+    void on_reconnected();
 
-    /// Whether no task is in a work queue or a retry queue, nor on its way between them.
+    /// Whether no task is in a work queue or a retry queue, on its way between them, or held by a
+    /// dead node.
     asio::awaitable<finding> check();
     /// True if retries that were held back have not returned.
     bool has_lost_tasks() const { return has_lost_tasks_; }
 
   private:
+    enum class step { work_queue, retry_queues, dead_node, proof, held_back };
+
     /// The tasks of one queue that have failed in this worker, and have not come back to it.
     struct own_retries {
         std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
@@ -48,13 +56,15 @@ class empty_check : public service {
     };
 
     asio::awaitable<void> sample(const work_queue& queue);
+    asio::awaitable<bool> finds_no_task(work_queue& queue, step next);
     asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
     asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
     bool are_retries_back(const work_queue& queue);
 
     const service_context& context_;
-    std::vector<own_retries> retries_; // by queue
-    bool is_watching_ = false;         // run() wakes by itself
+    std::vector<own_retries> retries_;       // by queue
+    std::deque<dead_node_check> dead_nodes_; // by queue
+    bool is_watching_ = false;               // run() wakes by itself
     bool has_lost_tasks_ = false;
 };
 

@@ -30,14 +30,13 @@ constexpr std::chrono::hours renewal_if_used{12};
 
 retry_monitor::retry_monitor(const strand& executor, queue_counter& counter,
                              const connection_watch& outages, reporter& log, std::string queue,
-                             std::vector<std::chrono::milliseconds> delays, std::string policy)
+                             std::vector<std::chrono::milliseconds> delays)
     : service(executor),
       counter_(counter),
       outages_(outages),
       log_(log),
       queue_(std::move(queue)),
-      delays_(std::move(delays)),
-      policy_(std::move(policy)) {}
+      delays_(std::move(delays)) {}
 
 retry_monitor::retry_queue& retry_monitor::entry_for(const std::string& name) {
     if (const auto known = std::ranges::find(queues_, name, &retry_queue::name);

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace taskwire::tools::worker {
@@ -20,10 +21,11 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class retry_monitor : public service {
   public:
-    /// `policy`: the command that sets a policy under which no task is lost.
     retry_monitor(const strand& executor, queue_counter& counter, const connection_watch& outages,
-                  reporter& log, std::string queue, std::vector<std::chrono::milliseconds> delays,
-                  std::string policy);
+                  reporter& log, std::string queue, std::vector<std::chrono::milliseconds> delays);
+
+    /// `command` sets a policy under which no task is lost.
+    void set_policy(std::string command) { policy_ = std::move(command); }
 
     asio::awaitable<void> run();
     /// Asks only about queues that were seen or used, because the broker logs a missing one as an

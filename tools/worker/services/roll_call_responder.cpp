@@ -20,6 +20,10 @@ constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
 /// Earlier versions count a direct reply as unroutable, which monitoring takes for a lost message.
 /// There an answer also goes to the queue of the roll call, where workers ignore it.
 constexpr broker_version routes_direct_replies{4, 2, 0};
+/// RabbitMQ 4 holds the declare of a queue on a crashed node for a minute. After these times the
+/// worker uses the standby queue. The second applies once it has lost its consumer.
+constexpr std::chrono::seconds first_declare_time_max{5};
+constexpr std::chrono::seconds later_declare_time_max{2};
 
 /// A missing permission, a limit on queues, a foreign queue, or a broker that closes the connection
 /// because it allows no classic queues.
@@ -39,6 +43,8 @@ roll_call_responder::roll_call_responder(const service_context& context, pause_w
       reports_(reports),
       queue_(context.queues[queue]),
       id_(std::move(id)),
+      probe_(context, queue_, [this] { leave_standby_queue(); }),
+      address_(roll_call_queue_of(queue_.name)),
       tried_(context.executor) {}
 
 void roll_call_responder::set_channel_allowed(bool is_allowed) {
@@ -55,17 +61,9 @@ asio::awaitable<void> roll_call_responder::run() {
             if (may_listen() && context_.outages.is_connected())
                 co_await listen();
         } catch (const error& fault) {
-            context_.over.make_room(fault);
-            has_given_up_ = has_given_up_ || is_final_refusal(fault);
-            if (is_final_refusal(fault) && !is_channel_error(fault))
-                context_.log.warning_once(
-                    "the broker closes the connection at the queue of the roll call, so taskwire "
-                    "status does not see this worker; --no-roll-call avoids the attempt");
-            else if (!is_stopped())
-                context_.log.detail(
-                    fmt::format("not answering roll calls of '{}': {}", queue_.name, fault.what()));
+            on_failure(fault);
         } catch (const queue_name_error&) {
-            has_given_up_ = true;
+            has_given_up_ = has_given_up_ || !is_on_standby();
         }
         if (std::exchange(questions_, {}))
             backoff.reset();
@@ -73,12 +71,28 @@ asio::awaitable<void> roll_call_responder::run() {
         if (!may_listen() && !is_stopped() && std::exchange(has_unused_queue_, false))
             co_await delete_if_unused();
         on_tried();
+        if (may_listen() && must_return() && context_.outages.is_connected())
+            continue;
         if (may_listen())
             co_await sleep_for(backoff.next());
         else if (!has_given_up_)
             co_await sleep();
     }
     on_tried();
+}
+
+/// A refusal of the standby queue says nothing about the usual one.
+void roll_call_responder::on_failure(const error& fault) {
+    context_.over.make_room(fault);
+    const bool is_final = is_final_refusal(fault) && !is_on_standby();
+    has_given_up_ = has_given_up_ || is_final;
+    if (is_final && !is_channel_error(fault))
+        context_.log.warning_once(
+            "the broker closes the connection at the queue of the roll call, so taskwire "
+            "status does not see this worker; --no-roll-call avoids the attempt");
+    else if (!is_stopped() && !must_return())
+        context_.log.detail(
+            fmt::format("not answering roll calls of '{}': {}", queue_.name, fault.what()));
 }
 
 void roll_call_responder::on_tried() {
@@ -92,35 +106,65 @@ asio::awaitable<void> roll_call_responder::await_first_try(clock::time_point dea
 }
 
 void roll_call_responder::stop_listening() {
+    probe_.cancel();
     if (questions_)
         questions_.close(asio::detached);
 }
 
-/// The queue is durable because RabbitMQ 4.3 refuses transient ones.
-asio::awaitable<void> roll_call_responder::listen() {
-    const planned_queue plan = plan_roll_call_queue(queue_.name);
-    {
-        const spec::queue::declare request{.queue = plan.name(),
-                                           .durable = true,
-                                           .auto_delete = true,
-                                           .arguments = plan.arguments().view()};
-        const side_channel on = co_await context_.over.open_side_channel();
-        co_await on.request(request);
-        has_unused_queue_ = true;
+void roll_call_responder::leave_standby_queue() {
+    context_.log.detail(fmt::format("the node of '{}' is back", roll_call_queue_of(queue_.name)));
+    stop_listening();
+    wake();
+}
+
+/// Sets `address_`, and declares that queue.
+asio::awaitable<void> roll_call_responder::choose_queue() {
+    if (!probe_.is_waiting()) {
+        address_ = roll_call_queue_of(queue_.name);
+        try {
+            co_await declare_queue(has_listened_ ? later_declare_time_max : first_declare_time_max);
+            co_return;
+        } catch (const error& fault) {
+            if (!is_away(fault) || !may_listen())
+                throw;
+        }
+        context_.log.detail(fmt::format("'{}' is unavailable; answering roll calls on '{}'",
+                                        address_, standby_queue_of(queue_.name)));
+        probe_.start();
     }
+    address_ = standby_queue_of(queue_.name);
+    co_await declare_queue(connection_pool::answer_time_max);
+}
+
+/// The queue is durable because RabbitMQ 4.3 refuses transient ones.
+asio::awaitable<void> roll_call_responder::declare_queue(std::chrono::milliseconds time_max) {
+    const planned_queue plan = plan_roll_call_queue(address_);
+    const timed_declare request{{.queue = plan.name(),
+                                 .durable = true,
+                                 .auto_delete = true,
+                                 .arguments = plan.arguments().view()},
+                                time_max};
+    const side_channel channel = co_await context_.over.open_side_channel();
+    co_await channel.request(request);
+    has_unused_queue_ = true;
+}
+
+asio::awaitable<void> roll_call_responder::listen() {
+    co_await choose_queue();
     const consumer_options options{.prefetch_count = 0,
                                    .no_ack = true,
                                    .delivery_count_max = question_count_max,
                                    .delivery_bytes_max = question_bytes_max};
     if (may_listen())
-        questions_ = co_await context_.over.main().open_consumer(plan.name(), options);
+        questions_ = co_await context_.over.main().open_consumer(address_, options);
     if (!may_listen())
         co_return;
     has_unused_queue_ = false;
+    has_listened_ = true;
     co_await pause_.check(); // it may have changed while nobody could announce that
     pause_.set_announced(true);
     on_tried();
-    while (may_listen()) {
+    while (may_listen() && !must_return()) {
         delivery question = co_await questions_.next();
         co_await answer(std::move(question));
     }
@@ -150,7 +194,7 @@ asio::awaitable<void> roll_call_responder::send_answers() {
         const broker_version version = co_await context_.counter.version();
         table headers;
         if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
-            headers.append("BCC", array().append(roll_call_queue_of(queue_.name)));
+            headers.append("BCC", array().append(address_));
         for (; !unanswered_.empty(); unanswered_.pop_front()) {
             worker_report report = reports_.report_on(queue_.number);
             report.id = id_;
@@ -173,7 +217,7 @@ asio::awaitable<void> roll_call_responder::send_answers() {
 
 /// Auto-delete does not act on a queue that never had a consumer, and it counts towards a limit.
 asio::awaitable<void> roll_call_responder::delete_if_unused() {
-    const std::string name = roll_call_queue_of(queue_.name);
+    const std::string name = address_;
     const spec::queue::delete_ request{.queue = name, .if_unused = true};
     try {
         const side_channel on = co_await context_.over.open_side_channel();
@@ -187,7 +231,8 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
 asio::awaitable<bool> roll_call_responder::give_up_queue() {
     if (!questions_ || std::exchange(has_given_up_, true))
         co_return false;
-    const std::string name = roll_call_queue_of(queue_.name);
+    probe_.cancel();
+    const std::string name = address_;
     const spec::queue::delete_ request{.queue = name};
     co_await context_.over.control().request(request);
     context_.log.warning(fmt::format("the broker's queue limit is reached; deleted '{}' to make "

@@ -16,9 +16,11 @@ constexpr std::size_t channel_margin = 4;
 
 asio::awaitable<void> roll_calls::join(service_group& services, std::deque<pause_watch>& pauses,
                                        const monitor& reports, std::string worker_id) {
-    for (std::size_t queue = 0; queue < pauses.size(); ++queue)
+    for (std::size_t queue = 0; queue < pauses.size(); ++queue) {
         services.start(
             responders_.emplace_back(context_, pauses[queue], reports, queue, worker_id));
+        services.start(responders_.back().probe());
+    }
     services.start(*this);
     context_.over.control().on_queue_limit([this] { return give_up_a_queue(); });
     const auto deadline = clock::now() + joining_time_max;
