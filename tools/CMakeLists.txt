@@ -133,7 +133,8 @@ taskwire_add_room(worker
         options/child_options.cpp options/command_check.cpp options/help_text.cpp
         options/option_table.cpp options/options.cpp options/result_options.cpp
         options/scheduling_options.cpp
-        publish/copy_publisher.cpp publish/lease_client.cpp publish/result_publisher.cpp
+        publish/copy_publisher.cpp publish/failing_replies.cpp publish/lease_client.cpp
+        publish/result_publisher.cpp
         report/event_json.cpp report/event_text.cpp report/monitor.cpp report/statistics.cpp
         report/stderr_log.cpp
         runners/body_writer.cpp runners/child_protocol.cpp runners/child_slot.cpp

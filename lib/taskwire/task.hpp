@@ -26,6 +26,8 @@ struct work_queue_options {
     std::size_t task_count_max = 100'000;
     /// The same for the bytes of bodies that are not confirmed yet. One body may have any size.
     std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;
+    /// With `quorum`, results keep arriving while a node is down, but the broker has more work.
+    queue_type reply_queue_type = queue_type::classic;
 };
 
 /// The options of one task. Views need to live only for the call that takes them.

@@ -186,6 +186,22 @@ TEST_CASE_FIXTURE(with_work_queue, "a deleted reply queue fails only the calls i
     CHECK(next.get().output() == "fine");
 }
 
+TEST_CASE_FIXTURE(with_work_queue, "a quorum reply queue gets the results, and is deleted") {
+    const auto tasks = open({.reply_queue_type = queue_type::quorum});
+    const auto call = tasks.start_call("");
+    const auto task = take();
+    const table classic{
+        {"x-queue-type", "classic"}, {"x-expires", 86'400'000}, {"x-overflow", "reject-publish"}};
+    const spec::queue::declare as_classic{
+        .queue = reply_queue(task), .durable = true, .arguments = classic};
+    CHECK(says(thrown_by([&] { return peer.request(as_classic); }),
+               "inequivalent arg 'x-queue-type'"));
+    reply(task, "fine");
+    CHECK(call.get().output() == "fine");
+    tasks.close();
+    CHECK_FALSE(reply(task, ""));
+}
+
 TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects no other") {
     for (const auto& bad : {std::string{}, std::string(213, 'q')})
         CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, bad); }), "1 to 212"));

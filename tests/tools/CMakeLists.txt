@@ -48,7 +48,7 @@ taskwire_add_room_test(producer
 target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
 taskwire_add_room_test(worker
     body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
-    event_text_test.cpp file_name_test.cpp finished_tasks_test.cpp
+    event_text_test.cpp failing_replies_test.cpp file_name_test.cpp finished_tasks_test.cpp
     header_scaling_test.cpp
     health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
     stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
@@ -144,7 +144,7 @@ taskwire_add_test(tools.producer-faults extra OWN_BROKER EVERY_VERSION
 taskwire_add_test(tools.worker-outage extra OWN_BROKER EVERY_VERSION
     COMMAND ${python} ${here}/worker_outage_test.py ${producer} ${worker} ${broker_sh}
         $<TARGET_FILE:taskwire_fault_proxy>)
-foreach(part IN ITEMS cluster lost_node lease silence)
+foreach(part IN ITEMS cluster lost_node lease reboot silence)
     taskwire_add_test(tools.worker-${part} extra OWN_BROKER EVERY_VERSION_IF_LONG
         COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
         PROPERTIES TIMEOUT 1500)

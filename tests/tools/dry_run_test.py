@@ -133,7 +133,8 @@ class DryRun(unittest.TestCase):
         for options, text in ((["--csv", "-d", ";"], "did you mean --separator"), (["--csv", "--records"], "only one"),
                               (["--csv", "--records-at", ".a"], "only one of --csv, --records-at"),
                               (["--csv", "q", "a.csv"], "write < FILE"), (["--ragged"], "needs --csv"),
-                              (["--keep-order"], "needs --wait"), (["--wait", "--reply-to", "r"], "which sets it"),
+                              (["--keep-order"], "needs --wait"), (["--reply-queue-type", "quorum"], "needs --wait"),
+                              (["--wait", "--reply-to", "r"], "which sets it"),
                               (["--wait", "--cc", "q"], "each copy would reply"),
                               (["--csv", "--columns", "a,a"], "twice"), (["--csv", "--encoding", "sjis"], "iconv")):
             self.assertIn(text, dry_run(b"", *options, expect=64)[1])

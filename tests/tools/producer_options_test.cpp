@@ -79,7 +79,7 @@ TEST_CASE("defaults are safe") {
     CHECK(options.reading.records.size_max == 134217728U);
     CHECK(options.window_count == 1000);
     CHECK(options.window_bytes == 16777216);
-    CHECK(options.confirm_timeout == std::chrono::seconds(30));
+    CHECK(options.confirm_timeout == std::chrono::seconds(90));
     CHECK_FALSE(options.errors_max.has_value());
     CHECK(options.id == id_choice::uuid);
     CHECK(options.print == print_choice::none);

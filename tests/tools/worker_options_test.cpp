@@ -46,6 +46,12 @@ words queue_names(const words& arguments) {
 } // namespace
 
 TEST_SUITE("worker options") {
+    TEST_CASE("--reply-timeout applies to a full and to an unavailable queue") {
+        const reply_timeouts timeouts = parse({"--reply-timeout", "5m", "q"}).reply_timeout;
+        CHECK(timeouts.full == std::chrono::minutes{5});
+        CHECK(timeouts.unavailable == std::chrono::minutes{5});
+    }
+
     TEST_CASE("a queue alone: bodies to stdout") {
         const auto options = parse({"mails"});
         CHECK(options.queues.at(0).name == "mails");

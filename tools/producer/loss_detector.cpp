@@ -49,9 +49,12 @@ loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint6
         unanswered_count_ = 0;
     if (have_failed) {
         explained_count_ += awaited;
+        const std::string cause =
+            reply_outage_.empty()
+                ? "they may have expired, or exceeded a delivery or length limit"
+                : reply_outage_ + "; workers wait for it only until their --reply-timeout";
         return {kind::lost,
-                "the failed queue has grown by as many tasks; they may have expired, or "
-                "exceeded a delivery or length limit; see taskwire failed"};
+                "the failed queue has grown by as many tasks; " + cause + "; see taskwire failed"};
     }
     if (are_unanswered)
         return {kind::lost, "a worker without --reply has run them; give all workers --reply"};

@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 namespace taskwire::tools::producer {
 
@@ -36,6 +37,8 @@ class loss_detector {
 
     /// The length of a failed queue before the first task. Otherwise its first sample counts.
     void set_baseline(const std::string& queue, std::uint64_t length) { baseline_[queue] = length; }
+    /// What has kept replies to the awaited tasks from their queue; "" if nothing is known.
+    void set_reply_outage(std::string description) { reply_outage_ = std::move(description); }
     /// `queue` is without the running tasks of other producers.
     verdict add(status::queue_status queue, std::uint64_t awaited, time_point now);
     /// Call it for each answer to a roll call, before add().
@@ -56,6 +59,7 @@ class loss_detector {
     std::uint64_t explained_count_ = 0;             // of failed tasks that are not awaited any more
     std::map<std::string, std::uint64_t> reported_; // unanswered tasks, by worker and reply queue
     std::uint64_t unanswered_count_ = 0;            // of those that are still awaited
+    std::string reply_outage_;
     bool has_seen_other_consumer_ = false;
 };
 

@@ -86,7 +86,9 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
         {{"-W,--window", takes::parsed("N[,SIZE]", out, parse_both, window),
           "Limit the number and total size of unconfirmed tasks"},
          {"--confirm-timeout", takes::time(out.confirm_timeout, parse_positive_duration),
-          "How long to wait for a confirm", "After that, the outcome of the task is unknown."},
+          "How long to wait for a confirm",
+          "After that, the outcome of the task is unknown. Keep it above twice --heartbeat, so "
+          "that tasks are published again if a host dies silently."},
          {"--stop-on-error", takes::nothing(raw.stop_on_error),
           "Stop at the first task that is refused"},
          {"--max-errors", takes::number(out.errors_max), "Stop after N tasks have been refused"},
@@ -104,6 +106,8 @@ option_group delivery_options(producer_options& out, raw_options& raw) {
 }
 
 option_group waiting_options(producer_options& out) {
+    const takes::choices<queue_type> types{{"classic", queue_type::classic},
+                                           {"quorum", queue_type::quorum}};
     return {
         "Results",
         {{"--wait", takes::nothing(out.waits), "Wait for the tasks, and print their output",
@@ -114,7 +118,11 @@ option_group waiting_options(producer_options& out) {
           "TIME counts from the first task. Tasks that have not finished stay in the queue."},
          {"--wait-grace", takes::time(out.wait_grace, parse_positive_duration),
           "Give up on missing tasks after TIME",
-          "TIME counts from when the queue has no ready, running or waiting task left."}}};
+          "TIME counts from when the queue has no ready, running or waiting task left."},
+         {"--reply-queue-type", takes::one_of("TYPE", out.reply_queue_type, types),
+          "Type of the queue for the results",
+          "TYPE is classic or quorum. With quorum, results keep arriving while a node of a cluster "
+          "is down, but each run costs the broker more."}}};
 }
 
 command_table table_of(producer_options& out, raw_options& raw) {
@@ -230,7 +238,8 @@ void check_delivery(const raw_options& raw, producer_options& out) {
 }
 
 void check_waiting(const command_line& line, const producer_options& out) {
-    for (const char* each : {"--keep-order", "--wait-timeout", "--wait-grace"})
+    for (const char* each :
+         {"--keep-order", "--wait-timeout", "--wait-grace", "--reply-queue-type"})
         if (!out.waits && line.typed.contains(each))
             throw usage_error(fmt::format("{} needs --wait", each));
     for (const char* each : {"--reply-to", "--correlation-id"})

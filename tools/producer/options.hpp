@@ -44,7 +44,8 @@ struct producer_options {
 
     std::size_t window_count = 1'000;                  // messages unconfirmed
     std::size_t window_bytes = std::size_t{16} << 20U; // bytes of their bodies
-    std::chrono::milliseconds confirm_timeout{30'000};
+    /// Outlasts the two heartbeats after which a silent connection is replaced.
+    std::chrono::milliseconds confirm_timeout{90'000};
     std::optional<std::uint64_t> errors_max; // stop after so many; absent: keep going
     std::string rejects;                     // a file; "" = none
     print_choice print = print_choice::none;
@@ -55,6 +56,7 @@ struct producer_options {
     std::optional<std::chrono::milliseconds> wait_timeout;
     /// Longer than the broker's default consumer timeout, after which a fetched task comes back.
     std::chrono::milliseconds wait_grace = std::chrono::minutes{35};
+    queue_type reply_queue_type = queue_type::classic;
     std::string api_url;
 };
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <utility>
+#include <variant>
 
 namespace taskwire::tools::producer {
 
@@ -34,7 +35,7 @@ asio::awaitable<std::optional<advice>> reply_consumer::open() {
             .on_lost = [this](const auto& queue, const failure& why, bool) { on_lost(queue, why); },
             .is_awaited_up_to = report_.is_awaited_up_to};
         queues_ = std::make_shared<reply_queues>(client_.shared().core(), options_.queue,
-                                                 std::move(report));
+                                                 options_.reply_queue_type, std::move(report));
         watch_.on_opened();
         client_.wait_closed([this](const close_reason& why) {
             watch_.on_ended();
@@ -52,6 +53,20 @@ asio::awaitable<std::optional<advice>> reply_consumer::open() {
     co_return obstacle_;
 }
 
+void reply_consumer::on_event(const any_client_event& event) {
+    if (std::holds_alternative<client_event::lost>(event))
+        last_task_before_loss_ = latest_task_;
+    watch_.on_event(event);
+}
+
+std::string reply_consumer::describe_outage() const {
+    if (report_.is_awaited_up_to(queues_->last_stranded_call()))
+        return "the node of the reply queue was down" + away_answer_;
+    if (report_.is_awaited_up_to(last_task_before_loss_))
+        return "the connection was lost, so the node of the reply queue may have been down";
+    return {};
+}
+
 void reply_consumer::on_attempt(const reply_queues::address& queue, const failure& what) {
     if (!what) {
         names_.insert(queue.name);
@@ -63,12 +78,15 @@ void reply_consumer::on_attempt(const reply_queues::address& queue, const failur
         return on_lost(queue, what);
     if (!is_away(error{what}))
         return;
+    if (const close_reason reason = reason_of(what); reason.by_peer)
+        away_answer_ = fmt::format(" (the broker said: {})", parse_refusal(reason).words);
     const time_point now = std::chrono::steady_clock::now();
     const auto [since, is_first] = unavailable_since_.emplace(queue.name, now);
     const std::string problem = fmt::format("the reply queue '{}' is unavailable", queue.name);
     const auto limit = how_.recovery.reconnect_for;
     if (limit && now - since->second >= *limit && report_.is_awaited_up_to(queue.last_call))
-        give_up({problem, "start its node, and look for these tasks with taskwire failed"});
+        give_up({problem + away_answer_,
+                 "start its node, and look for these tasks with taskwire failed"});
     else if (is_first)
         log_.warning(problem + "; trying again, while new tasks get another one");
 }

@@ -41,6 +41,7 @@ class reply_consumer {
     /// False until a reply queue is available for the next task.
     bool prepare() const { return queues_->prepare(); }
     const std::string& queue_for(std::uint64_t task) {
+        latest_task_ = task;
         latest_queue_ = queues_->assign(task)->name;
         return latest_queue_;
     }
@@ -49,12 +50,14 @@ class reply_consumer {
     const std::set<std::string>& names() const { return names_; }
     /// False also while the node of a reply queue is down.
     bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
+    /// Says so if the reply queue of an awaited task is or was out of reach. Otherwise it is "".
+    std::string describe_outage() const;
 
     /// Returns what stands in the way, if anything does.
     asio::awaitable<std::optional<advice>> open();
     bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
     /// The publisher must pass these on if it shares its connection.
-    void on_event(const any_client_event& event) { watch_.on_event(event); }
+    void on_event(const any_client_event& event);
     /// Until now the publisher's connection has reported them.
     void report_outages() { watch_.set_quiet(false); }
     /// For questions to the broker, once it is open.
@@ -84,6 +87,9 @@ class reply_consumer {
     std::set<std::string> names_;
     wake_up changed_;
     std::map<std::string, time_point> unavailable_since_; // by queue
+    std::string away_answer_; // the broker's last one, which may name the node
+    std::uint64_t latest_task_ = 0;
+    std::uint64_t last_task_before_loss_ = 0; // of the connection
     std::optional<advice> obstacle_;
     bool is_open_ = false;
 };

@@ -86,7 +86,7 @@ void result_collector::start() {
     timeout_.expires_after(*options_.wait_timeout);
     timeout_.async_wait([this](std::error_code cancelled) {
         if (!cancelled)
-            give_up("--wait-timeout has expired");
+            give_up("--wait-timeout has expired", replies_.describe_outage());
     });
 }
 

@@ -168,6 +168,7 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
             if (!is_drained)
                 detector_.reset();
         }
+        detector_.set_reply_outage(replies_.describe_outage());
         if (!has_backlog)
             co_return detector_.add(found.front(), ledger_.awaited_count(), clock::now());
     }

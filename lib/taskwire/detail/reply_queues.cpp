@@ -70,9 +70,10 @@ auto reply_queues::deferred(Member member, entry_ptr queue) {
 }
 
 reply_queues::reply_queues(std::shared_ptr<client_core> owner, std::string work_queue,
-                           handlers report)
+                           queue_type type, handlers report)
     : client_(std::move(owner)),
       work_queue_(std::move(work_queue)),
+      type_(type),
       report_(std::move(report)),
       timer_(client_->get_strand()) {}
 
@@ -105,7 +106,7 @@ bool reply_queues::prepare() {
         else
             replaceable_from_ = now() + replacement_interval;
         const auto plan =
-            task_format::plan_reply_queue(work_queue_, task_format::uuid_source{}.next());
+            task_format::plan_reply_queue(work_queue_, task_format::uuid_source{}.next(), type_);
         entry& added = *queues_.emplace_back(std::make_shared<entry>());
         added.name = plan.name();
         added.arguments = table{plan.arguments()};
@@ -133,7 +134,10 @@ bool reply_queues::is_needed(const entry_ptr& queue) const {
 /// Follows every event, and is repeated while a queue is being retried or retired.
 void reply_queues::update() {
     for (const entry_ptr& each : std::vector(queues_)) {
-        each->was_unavailable |= !each->is_new && each->is_unavailable();
+        if (!each->is_new && each->is_unavailable()) {
+            each->was_unavailable = true;
+            last_stranded_call_ = std::max(last_stranded_call_, each->last_call);
+        }
         if (each->state != entry::stage::busy && !is_needed(each))
             remove(each);
         else if (!each->is_new)

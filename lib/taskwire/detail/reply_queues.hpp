@@ -8,13 +8,14 @@
 #include <asio/steady_timer.hpp>
 
 #include <taskwire/detail/client_core.hpp>
+#include <taskwire/queue_type.hpp>
 
 namespace taskwire::detail {
 
 /// The reply queues of a `work_queue` or of `taskwire producer --wait`, with their consumers.
 ///
-/// A call gets a queue only while that has a consumer. A reply queue is on one node, so if all are
-/// unavailable, another one is declared. An earlier queue is retried for as long as a call may
+/// A call gets a queue only while that has a consumer. A classic queue is on one node, so if all
+/// are unavailable, another one is declared. An earlier queue is retried for as long as a call may
 /// await a reply from it. The client does not restore these consumers: a silent queue would hold up
 /// its whole recovery. *Lifetimes*: the handlers are called until `stop`, and never inside a call
 /// of the owner. *Thread safety*: only on the strand.
@@ -39,7 +40,8 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
         std::function<bool(std::uint64_t)> is_awaited_up_to;
     };
 
-    reply_queues(std::shared_ptr<client_core> owner, std::string work_queue, handlers report);
+    reply_queues(std::shared_ptr<client_core> owner, std::string work_queue, queue_type type,
+                 handlers report);
 
     bool is_ready() const { return current() != nullptr; }
     /// Returns `is_ready`, and works towards that if it is false.
@@ -50,6 +52,8 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     std::shared_ptr<const address> assign(std::uint64_t call);
     /// True if every queue has its consumer.
     bool is_complete() const;
+    /// The last call that had been given a queue when one was unavailable; 0 if there is none.
+    std::uint64_t last_stranded_call() const { return last_stranded_call_; }
     /// Calls back with true if all replies that the broker has accepted so far have arrived.
     void check_drained(std::function<void(bool)> done);
 
@@ -79,8 +83,10 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
 
     std::shared_ptr<client_core> client_;
     std::string work_queue_;
+    queue_type type_;
     handlers report_;
     std::vector<entry_ptr> queues_; ///< the newest is last
+    std::uint64_t last_stranded_call_ = 0;
     time_point starting_until_{};
     time_point replaceable_from_{};
     asio::steady_timer timer_;

@@ -286,7 +286,8 @@ bool work_queue_core::prepare_replies() {
                 [this](task_number last) {
                     return !tasks_.empty() && tasks_.begin()->first <= last;
                 }};
-        replies_ = std::make_shared<reply_queues>(client_, topology_.queue(), std::move(report));
+        replies_ = std::make_shared<reply_queues>(client_, topology_.queue(),
+                                                  options_.reply_queue_type, std::move(report));
     }
     return replies_->prepare();
 }

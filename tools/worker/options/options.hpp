@@ -5,6 +5,7 @@
 #include <scheduler/permit_pool.hpp>
 #include <scheduler/rate_limiter.hpp>
 #include <scheduler/retry_policy.hpp>
+#include <worker/publish/failing_replies.hpp>
 #include <worker/runners/output_shape.hpp>
 
 #include <taskwire/consumer_options.hpp>
@@ -72,7 +73,7 @@ struct worker_options {
 
     std::uint64_t output_size_max = std::uint64_t{16} << 20U; // RabbitMQ 4's max_message_size
     std::string next_queue;                                   // of --then; "" if there is none
-    std::chrono::milliseconds reply_timeout{60'000};
+    reply_timeouts reply_timeout;
     chain_format next_format = chain_format::lines;
     bool replies = false;
     bool reads_fields = false;

@@ -59,6 +59,12 @@ void warn_of_unread_fields(worker_options& options) {
             "the command seems to use fields of the body, which need --fields before COMMAND");
 }
 
+std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
+    std::string fault = parse_positive_duration(text, out.unavailable);
+    out.full = out.unavailable;
+    return fault;
+}
+
 /// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
 void warn_of_misplaced_option(worker_options& options, std::string_view name) {
     const auto is_option = [name](std::string_view argument) {
@@ -85,9 +91,12 @@ option_group result_options(worker_options& out) {
           "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
           "permanently. Any producer "
           "can then make the worker write to any queue."},
-         {"--reply-timeout", takes::time(out.reply_timeout, parse_positive_duration),
+         {"--reply-timeout",
+          takes::parsed("TIME", out.reply_timeout, parse_reply_timeout,
+                        spell_duration(out.reply_timeout.unavailable)),
           "How long tasks wait for an unavailable reply queue",
-          "They keep their slots meanwhile, and then go to the failed queue."},
+          "They keep their slots meanwhile, and then go to the failed queue. TIME also applies to "
+          "a full reply queue, for which the default is 1m."},
          {"--then", takes::text("QUEUE", out.next_queue),
           "Publish each line of stdout as a task to QUEUE",
           "This happens only if the command succeeds, and before its task is acknowledged."},

@@ -1,11 +1,11 @@
 #include <worker/publish/result_publisher.hpp>
 
-#include <broker/queue_stats.hpp>
 #include <broker/queues.hpp>
 #include <input/json_task.hpp>
 #include <task_format/format.hpp>
 #include <task_format/task_parser.hpp>
 #include <task_format/trace_context.hpp>
+#include <units/duration.hpp>
 
 #include <fmt/format.h>
 
@@ -74,6 +74,8 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
                                        .delivery_mode = persistent_delivery,
                                        .correlation_id = request.correlation_id.value_or(id)};
     const std::string_view body = result.output ? result.output->bytes : std::string_view{};
+    if (failing_.needs_check(queue, clock::now()))
+        co_await check_availability(queue);
     publish_outcome outcome = co_await by_.publish(queue, properties, body);
     if (outcome.code() == errc::header_exceeds_frame_max) {
         status.stderr_tail = {};
@@ -89,7 +91,7 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
         co_return publish_result::refused;
     }
     if (outcome.confirmed())
-        failing_since_.erase(queue);
+        failing_.forget(queue);
     const bool was_returned = outcome.what() == publish_outcome::kind::returned;
     if (!was_returned && outcome.what() != publish_outcome::kind::nacked)
         co_return judge(queue, outcome);
@@ -103,11 +105,8 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
                                                                     bool was_returned) {
     if (was_returned && (missing_reply_queues_.contains(queue) || is_direct(queue)))
         co_return publish_result::confirmed;
-    if (failing_since_.size() == missing_queue_count_max)
-        failing_since_.clear();
-    const auto since = failing_since_.try_emplace(queue, clock::now()).first->second;
     // RabbitMQ 4 answers slowly for the queue of a stopped node, and not at all after a crash.
-    if (await_caller(since) == publish_result::undeliverable)
+    if (!failing_.on_refused(queue, clock::now()))
         co_return publish_result::undeliverable;
     if (!was_returned && is_reply_queue(queue)) {
         warn(queue, "its node may be down, or the queue may be full");
@@ -115,16 +114,11 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     }
     bool is_absent = false;
     try {
-        // The results of other tasks must not wait behind this request.
-        // Anybody can choose this name, so it must not get the chance to close the main connection.
-        const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, by_.broker());
-        const side_channel on =
-            co_await over_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
-        co_await read_queue_counts(on, queue);
+        co_await count_replies(queue);
     } catch (const error& fault) {
         if (is_away(fault)) {
             warn(queue, "the queue is unavailable; its node may be down");
-            co_return await_caller(since);
+            co_return publish_result::failed;
         }
         if (!is_channel_error(fault))
             throw;
@@ -133,9 +127,9 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     if (!is_absent) {
         warn(queue, "the broker refuses the reply; the queue may be full");
         // One of our own reply queues fills up while its caller reconnects.
-        co_return is_reply_queue(queue) ? await_caller(since) : publish_result::refused;
+        co_return is_reply_queue(queue) ? publish_result::failed : publish_result::refused;
     }
-    failing_since_.erase(queue);
+    failing_.forget(queue);
     if (missing_reply_queues_.size() == missing_queue_count_max)
         missing_reply_queues_.clear();
     if (missing_reply_queues_.insert(queue).second)
@@ -143,10 +137,35 @@ asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string 
     co_return publish_result::confirmed;
 }
 
-/// A short outage should fail no task, but a long one must not hold up those of other producers.
-publish_result result_publisher::await_caller(clock::time_point since) const {
-    return clock::now() < since + options_.reply_timeout ? publish_result::failed
-                                                         : publish_result::undeliverable;
+/// The replies to one queue share one check, which can take until its request times out.
+asio::awaitable<void> result_publisher::check_availability(std::string queue) {
+    const async_mutex::guard turn = co_await availability_check_.lock();
+    if (!failing_.needs_check(queue, clock::now()))
+        co_return;
+    bool is_available = false;
+    try {
+        // A quorum queue without a leader answers too, but with neither messages nor consumers.
+        const queue_counts counts = co_await count_replies(queue);
+        is_available = counts.ready > 0 || counts.consumers > 0;
+    } catch (const error& fault) {
+        if (is_away(fault))
+            log_.warning(fmt::format("the reply queue '{}' is unavailable; its tasks keep their "
+                                     "slots for up to {} in all (--reply-timeout)",
+                                     queue, spell_duration(options_.reply_timeout.unavailable)));
+        else
+            log_.detail(fmt::format("cannot check '{}': {}", queue, fault.what()));
+    }
+    failing_.on_checked(queue, is_available);
+}
+
+/// The results of other tasks must not wait behind this request.
+/// Anybody can choose this name, so it must not get the chance to close the main connection.
+asio::awaitable<queue_counts> result_publisher::count_replies(std::string queue) {
+    const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, by_.broker());
+    const side_channel channel =
+        co_await over_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
+    const queue_counts counts = co_await read_queue_counts(channel, queue);
+    co_return counts;
 }
 
 /// A delayed task goes straight to its queue, too: the worker that gets it there postpones it.

@@ -1,14 +1,16 @@
 #pragma once
 
 #include <broker/advice.hpp>
+#include <broker/queue_stats.hpp>
 #include <console/reporter.hpp>
+#include <io/async_mutex.hpp>
 #include <scheduler/outbox.hpp>
 #include <worker/connections.hpp>
 #include <worker/options/options.hpp>
+#include <worker/publish/failing_replies.hpp>
 
 #include <chrono>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -28,7 +30,8 @@ class result_publisher {
           over_(over),
           options_(options),
           log_(log),
-          on_forbidden_(std::move(on_forbidden)) {}
+          on_forbidden_(std::move(on_forbidden)),
+          failing_(options.reply_timeout) {}
     result_publisher(const result_publisher&) = delete;
     result_publisher& operator=(const result_publisher&) = delete;
     ~result_publisher() = default;
@@ -48,10 +51,11 @@ class result_publisher {
     asio::awaitable<publish_result> send_reply(const scheduling::run_result& result,
                                                const delivery& task, const std::string& id);
     asio::awaitable<publish_result> check_reply_queue(std::string queue, bool was_returned);
+    asio::awaitable<void> check_availability(std::string queue);
+    asio::awaitable<queue_counts> count_replies(std::string queue);
     asio::awaitable<publish_result> send_next_task(const scheduling::outgoing& message,
                                                    const delivery& parent, const std::string& id);
     publish_result judge(const std::string& queue, const publish_outcome& outcome);
-    publish_result await_caller(clock::time_point since) const;
     void warn(const std::string& queue, const std::string& problem);
 
     control_channel& by_;
@@ -59,10 +63,11 @@ class result_publisher {
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;
-    std::set<std::string> missing_reply_queues_;             // so that each is asked for once
-    std::map<std::string, clock::time_point> failing_since_; // by reply queue
-    std::string warning_;                                    // the last one, which is not repeated
-    clock::time_point next_check_at_ = {};                   // of the queue of --then
+    std::set<std::string> missing_reply_queues_; // so that each is asked for once
+    failing_replies failing_;
+    async_mutex availability_check_;
+    std::string warning_;                  // the last one, which is not repeated
+    clock::time_point next_check_at_ = {}; // of the queue of --then
 };
 
 } // namespace taskwire::tools::worker

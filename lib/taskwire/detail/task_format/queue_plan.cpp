@@ -137,14 +137,19 @@ planned_queue plan_schedule_queue(const std::string& queue, const broker_version
     return {schedule_queue_of(queue), std::move(arguments), std::move(before_upgrade)};
 }
 
-planned_queue plan_reply_queue(const std::string& queue, const std::string& id) {
+planned_queue plan_reply_queue(const std::string& queue, const std::string& id, queue_type type) {
     constexpr std::chrono::milliseconds unused_time_max = std::chrono::hours{24};
+    // RabbitMQ 4.3 otherwise keeps the replies that it has delivered to a lost node for a minute.
+    constexpr std::chrono::milliseconds lost_consumer_time_max = std::chrono::seconds{1};
     const std::string suffix = ".reply." + id;
     const bool fits = !queue.empty() && queue.size() + suffix.size() <= name_size_max;
     table arguments;
-    arguments.append("x-queue-type", "classic");
+    arguments.append("x-queue-type", type == queue_type::quorum ? "quorum" : "classic");
     arguments.append("x-expires", std::int64_t{unused_time_max.count()});
     append_refusal(arguments);
+    if (type == queue_type::quorum)
+        arguments.append("x-consumer-disconnected-timeout",
+                         std::int64_t{lost_consumer_time_max.count()});
     return {(fits ? queue : "taskwire") + suffix, std::move(arguments)};
 }
 

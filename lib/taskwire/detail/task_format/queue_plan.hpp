@@ -96,9 +96,10 @@ std::string schedule_queue_of(const std::string& queue);
 planned_queue plan_schedule_queue(const std::string& queue, const broker_version& on);
 
 /// `QUEUE.reply.<id>`, for one run of a producer; `queue` is "" if it publishes to an exchange. The
-/// broker deletes it after a day without a consumer. It is a classic queue, because each new name
-/// of a quorum queue takes memory until the broker restarts. When full, it rejects replies.
-planned_queue plan_reply_queue(const std::string& queue, const std::string& id);
+/// broker deletes it after a day without a consumer. It is classic by default, because each new
+/// name of a quorum queue takes memory until the broker restarts. When full, it rejects replies.
+planned_queue plan_reply_queue(const std::string& queue, const std::string& id,
+                               queue_type type = queue_type::classic);
 bool is_reply_queue(std::string_view name);
 
 } // namespace taskwire::detail::task_format

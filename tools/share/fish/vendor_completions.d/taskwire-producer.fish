@@ -45,6 +45,7 @@ complete -c taskwire-producer -l wait -d 'Wait for the tasks, and print their ou
 complete -c taskwire-producer -s k -l keep-order -d 'Print the results in input order'
 complete -c taskwire-producer -l wait-timeout -x -a '' -d 'Stop waiting after TIME'
 complete -c taskwire-producer -l wait-grace -x -a '' -d 'Give up on missing tasks after TIME'
+complete -c taskwire-producer -l reply-queue-type -x -a 'classic quorum' -d 'Type of the queue for the results'
 complete -c taskwire-producer -s u -l url -x -a '' -d 'Broker URL'
 complete -c taskwire-producer -l url-file -r -F -d 'Read the broker URL from the first line of FILE'
 complete -c taskwire-producer -l api-url -x -a '' -d 'URL of RabbitMQ'\''s management API'
