@@ -9,7 +9,7 @@ import uuid
 
 import worker_support
 from worker_cluster_test import HomeCase
-from worker_support import Gate
+from worker_support import Gate, until
 
 from chaos_support import LONG  # found by worker_support
 
@@ -46,7 +46,7 @@ class Reboot(HomeCase):
         try:
             self.gate.let_go(3)
             self.assertEqual(self.finish(replicated, expect=0)[0], b"quorum")
-            self.assertFalse(self.exists(quorum_queue))
+            until(lambda: not self.exists(quorum_queue), "its deletion")  # the broker waits 5 s for the node
             self.connection.close()  # it would miss its heartbeats
             self.hear(worker, "is unavailable; its tasks keep their slots")
             self.assertIn("the broker refused the reply", self.finish(blocked, expect=1)[1])
