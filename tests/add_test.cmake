@@ -34,6 +34,8 @@ set(certificates_dir ${CMAKE_BINARY_DIR}/certificates)
 #   OWN_BROKER                 starts brokers of its own
 #   EVERY_VERSION              also runs on the intermediate RabbitMQ versions
 #   EVERY_VERSION_IF_LONG      the same, but only in the long form
+#   NEWEST_VERSION_FIRST       for the extra tier, with OWN_BROKER: runs on the newest version, also
+#                              in a GROUP, and on the system's only in the long form
 #   GROUP chaos|fuzz|release   for the extra tier, if it belongs neither to core nor to its broker
 #   MAIN_SUITE                 for the default tier: the groups asan and release repeat it
 #   CERTIFICATES               uses the certificates in ${certificates_dir}
@@ -43,18 +45,25 @@ set(certificates_dir ${CMAKE_BINARY_DIR}/certificates)
 #
 # A test with a broker is repeated on the newest version, as NAME@VERSION, unless it has a GROUP.
 function(taskwire_add_test name tier)
-    cmake_parse_arguments(PARSE_ARGV 2 test
-        "BROKER;OWN_BROKER;EVERY_VERSION;EVERY_VERSION_IF_LONG;MAIN_SUITE;CERTIFICATES" GROUP
+    set(flags BROKER OWN_BROKER EVERY_VERSION EVERY_VERSION_IF_LONG NEWEST_VERSION_FIRST MAIN_SUITE
+        CERTIFICATES)
+    cmake_parse_arguments(PARSE_ARGV 2 test "${flags}" GROUP
         "COMMAND;PROGRAMS;ENVIRONMENT;PROPERTIES")
     if(NOT tier MATCHES "^(fast|default|extra)$")
         message(FATAL_ERROR "The tier of ${name} must be fast, default or extra, not '${tier}'")
     elseif(test_UNPARSED_ARGUMENTS)
         message(FATAL_ERROR "${name} has unknown options: ${test_UNPARSED_ARGUMENTS}")
+    elseif(test_NEWEST_VERSION_FIRST AND NOT (tier STREQUAL "extra" AND test_OWN_BROKER))
+        message(FATAL_ERROR "NEWEST_VERSION_FIRST of ${name} needs the extra tier and OWN_BROKER")
     elseif(tier STREQUAL "extra" AND NOT TASKWIRE_EXTRA_TESTS)
         return()
     endif()
 
-    if(test_MAIN_SUITE)
+    if(test_NEWEST_VERSION_FIRST)
+        taskwire_add_test_on(${name} ${newest_version} always ${test_GROUP})
+        taskwire_add_test_on(${name} ${system_version} long ${test_GROUP})
+        return()
+    elseif(test_MAIN_SUITE)
         taskwire_register_test(${name} "" ${tier} main)
     elseif(NOT tier STREQUAL "extra")
         taskwire_register_test(${name} "" ${tier})
@@ -67,19 +76,28 @@ function(taskwire_add_test name tier)
         taskwire_register_test(${name} "" core)
     endif()
     if(TASKWIRE_EXTRA_TESTS AND (test_BROKER OR test_OWN_BROKER))
-        taskwire_repeat_test(${name} ${newest_version} always)
+        taskwire_add_test_on(${name} ${newest_version} always)
         foreach(version IN LISTS intermediate_versions)
             if(test_EVERY_VERSION)
-                taskwire_repeat_test(${name} ${version} always)
+                taskwire_add_test_on(${name} ${version} always)
             elseif(test_EVERY_VERSION_IF_LONG)
-                taskwire_repeat_test(${name} ${version} long)
+                taskwire_add_test_on(${name} ${version} long)
             endif()
         endforeach()
     endif()
 endfunction()
 
-# Registers the caller's test once more, for another RabbitMQ version.
-function(taskwire_repeat_test name version when)
+# Registers the caller's test for one RabbitMQ version, by default in the group of that version.
+function(taskwire_add_test_on name version when) # [GROUP]
+    set(group ${ARGN})
+    if(NOT group)
+        set(group rabbitmq-${version})
+    endif()
+    set(suffix "")
+    if(NOT version STREQUAL system_version)
+        set(suffix @${version})
+        list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_ROOT=${rabbitmq_roots}/${version})
+    endif()
     set(command ${on_version_sh} ${version} ${when})
     list(GET test_COMMAND 0 first_word)
     if(TARGET ${first_word}) # ctest finds a target by its name only as the first word
@@ -88,14 +106,13 @@ function(taskwire_repeat_test name version when)
     endif()
     foreach(word IN LISTS test_COMMAND)
         if(word STREQUAL broker_dir)
-            string(APPEND word @${version})
+            string(APPEND word "${suffix}")
         endif()
         list(APPEND command "${word}")
     endforeach()
     set(test_COMMAND ${command})
-    list(APPEND test_ENVIRONMENT TASKWIRE_BROKER_ROOT=${rabbitmq_roots}/${version})
     list(APPEND test_PROPERTIES SKIP_RETURN_CODE 77)
-    taskwire_register_test(${name} @${version} rabbitmq-${version})
+    taskwire_register_test(${name} "${suffix}" ${group})
 endfunction()
 
 # Hands the caller's test to ctest. The suffix is empty for the system's RabbitMQ, else @VERSION.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a test on another RabbitMQ version, or exits with 77 and says why not.
+# Runs a test on one RabbitMQ version, or exits with 77 and says why not.
 # Usage: on_version.sh VERSION always|long COMMAND...
 set -euo pipefail
 version=$1 when=$2
@@ -12,6 +12,6 @@ skip() {
 
 [[ $when != long || ${TASKWIRE_TEST_LONG:-} == 1 ]] ||
     skip "on RabbitMQ $version this test runs only with --long"
-[[ -e $TASKWIRE_BROKER_ROOT/made ]] ||
+[[ ! ${TASKWIRE_BROKER_ROOT:-} || -e $TASKWIRE_BROKER_ROOT/made ]] ||
     skip "RabbitMQ $version is not installed; the test broker-install@$version says why"
 exec "$@"

@@ -35,9 +35,9 @@ taskwire_add_test(chaos.tools extra GROUP chaos ${own_broker}
     ${here}/chaos.py tools:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
 taskwire_add_test(chaos.features extra GROUP chaos ${own_broker}
     ${here}/chaos.py features:${producer},${worker} ${proxy} ${broker_sh} --queue-type classic)
-taskwire_add_test(chaos.cluster extra GROUP chaos ${own_broker}
+taskwire_add_test(chaos.cluster extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
     ${here}/cluster.py library:${load} ${broker_sh})
-taskwire_add_test(chaos.cluster_calls extra GROUP chaos ${own_broker}
+taskwire_add_test(chaos.cluster_calls extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
     ${here}/cluster_calls.py $<TARGET_FILE:taskwire_cluster_calls> ${taskwire} ${broker_sh})
 taskwire_add_test(chaos.suspended extra GROUP chaos ${own_broker}
     ${here}/suspended_test.py ${load} ${broker_sh})
@@ -67,7 +67,9 @@ taskwire_add_test(chaos.schedules extra GROUP chaos ${own_broker}
 taskwire_add_test(chaos.schedule_deploys extra GROUP chaos ${own_broker}
     ${here}/schedule_deploys.py ${taskwire} ${broker_sh})
 taskwire_add_test(chaos.shared_limits extra GROUP chaos ${own_broker}
-    ${here}/shared_limits.py ${taskwire} ${broker_sh} faults cluster)
+    ${here}/shared_limits.py ${taskwire} ${broker_sh} faults)
+taskwire_add_test(chaos.cluster_limits extra GROUP chaos NEWEST_VERSION_FIRST ${own_broker}
+    ${here}/shared_limits.py ${taskwire} ${broker_sh} cluster)
 taskwire_add_test(chaos.delays extra EVERY_VERSION_IF_LONG ${own_broker}
     ${here}/delays.py ${producer} ${worker} ${broker_sh}
     PROPERTIES RUN_SERIAL TRUE) # it measures times
