@@ -6,7 +6,8 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-health worker-lease worker-outage worker-pairs worker-retry worker-scheduling
     worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
     worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
-    chaos.cluster_calls broker.hosted worker-reboot)
+    chaos.cluster_calls chaos.cluster_limits everyday-cluster everyday-cluster-short broker.hosted
+    worker-reboot worker-lost_node)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
     tools.process worker-shared_limits blocking.slow-exit
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
@@ -15,7 +16,7 @@ set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.s
     worker-hosting worker-secrets worker-cancel v5.peers v5.management)
 
 # These mostly wait for timers, so more of them fit beside each other.
-set(waiting_tests worker-secrets worker-reboot
+set(waiting_tests worker-secrets worker-lost_node worker-reboot
     lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
     worker-shared_limits blocking.slow-exit
     producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease worker-lost_results

@@ -105,17 +105,19 @@ def is_running(pid):
 
 
 class Broker:
-    def __init__(self, script, folder, peer=None, conf="", erl=""):
+    def __init__(self, script, folder, peer=None, conf="", erl="", host=None):
+        """A `host` is a network namespace: it has an `address`, and a `prefix` for the commands that run in it."""
         self.script, self.folder = script, folder
+        self.address, self.prefix = (host.address, host.prefix) if host else ("127.0.0.1", [])
         self.log_path = os.path.join(folder, "node.log")
         self.environment = {**os.environ, "TASKWIRE_BROKER_CONF": conf,
-                            "TASKWIRE_BROKER_ERL_ARGS": erl}
+                            "TASKWIRE_BROKER_ERL_ARGS": erl, "TASKWIRE_BROKER_ADDRESS": self.address}
         self.do("start", *([peer.folder] if peer else []))
         self.url = self.do("url").strip()
         self.port = int(self.url.rsplit(":", 1)[1].strip("/"))
 
     def do(self, command, *arguments):
-        done = subprocess.run([self.script, command, self.folder, *arguments], timeout=300,
+        done = subprocess.run([*self.prefix, self.script, command, self.folder, *arguments], timeout=300,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
                               env=self.environment)
         if done.returncode != 0:
@@ -207,7 +209,7 @@ class Broker:
         with open(os.path.join(self.folder, "broker.env"), encoding="ascii") as file:
             port = next(line.split("=")[1].strip() for line in file if line.startswith("dist_port="))
         # -R: see sync_node in broker.sh.
-        done = subprocess.run(["erl_call", "-R", "-address", f"127.0.0.1:{port}", "-e"],
+        done = subprocess.run(["erl_call", "-R", "-address", f"{self.address}:{port}", "-e"],
                               input=f"{expressions}\n", stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=300,
                               env={**os.environ, "HOME": self.folder})

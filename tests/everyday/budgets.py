@@ -54,6 +54,8 @@ def evaluate(cell, factors):
 def costs(process):
     """Yields each measure, with what the process has used of it and its budget."""
     proxy = process.proxy
+    if not proxy:
+        return
     used = {"connections": proxy.connections_max, "channels": proxy.channels_max,
             "opened": proxy.channels_opened - len(proxy.errors),
             "errors": len(proxy.errors), "unroutable": proxy.unroutable}

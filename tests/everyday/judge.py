@@ -18,11 +18,12 @@ def judge(trial):
 
 
 def check_attempts(trial):
-    """Each attempt ran once."""
+    """Each attempt ran once, unless its task may be repeated."""
     started = collections.Counter((each.task, each.number) for each in trial.attempts)
     expected = collections.Counter((name, number) for name, task in trial.tasks.items() for number in task.attempts)
-    for name, number in started - expected:
-        yield "extra", f"attempt {number} of {name} ran {started[name, number]} times, not {expected[name, number]}"
+    for (name, number), surplus in (started - expected).items():
+        if not expected[name, number] or surplus > trial.tasks[name].repeats_max:
+            yield "extra", f"attempt {number} of {name} ran {started[name, number]} times, not {expected[name, number]}"
     if trial.is_complete:
         for name, number in expected - started:
             yield "missing", f"attempt {number} of {name} did not run"
@@ -56,7 +57,8 @@ def check_process(trial, process):
     if process.status != process.expected_status:
         yield "status", f"exit status {process.status}, expected {process.expected_status}"
     announced = (TASK_FAILURE, *trial.job.messages, *trial.site.messages)
-    for check, texts in (("warning", process.warnings()), ("disconnected", process.proxy.lost_connections)):
+    lost_connections = process.proxy.lost_connections if process.proxy else ()
+    for check, texts in (("warning", process.warnings()), ("disconnected", lost_connections)):
         yield from ((check, text) for text in texts if not any(re.search(each, text) for each in announced))
     for measure, used, budget in budgets.costs(process):
         if used > budget:

@@ -1,4 +1,4 @@
-"""One run of the program under test, behind a proxy of its own."""
+"""One run of the program under test."""
 import asyncio
 import contextlib
 import os
@@ -7,21 +7,19 @@ import signal
 import socket
 import time
 
-from proxy import Proxy
-
 # The text log shows a message's level only by its colour. An error can have a remedy on the next line.
 WARNING_OR_ERROR = re.compile(r"^\x1b\[(?:33|1;31)m.*?\x1b\[0m (.*(?:\n  .*)?)", re.MULTILINE)
 
 
 class Process:
-    def __init__(self, trial, arguments, expected_status):
-        self.trial, self.expected_status = trial, expected_status
+    def __init__(self, trial, program, arguments, expected_status):
+        self.trial, self.program, self.expected_status = trial, program, expected_status
         self.arguments = [str(each) for each in arguments]
         self.subcommand = arguments[0]
         self.queues = [each for each in trial.queues if each in arguments and each != self.option("--then")]
         self.slots = int(self.option("-j") or len(self.queues))
         self.number = len(trial.processes)
-        self.proxy = Proxy(trial.admin.broker.port, trial.site.round_trip_s)
+        self.proxy = None  # in a cluster it has none
         self.task_count = 0  # published or started
         self.failure_count = 0
         self.round_trips_at_starts = []
@@ -51,21 +49,25 @@ class Process:
     def warnings(self):
         return [each.replace("\n ", "") for each in WARNING_OR_ERROR.findall(self.stderr())]
 
-    async def start(self, user, stdin):
+    async def start(self, url, lines):
+        """If `lines` is None, stdin stays open for `feed`."""
         notifications = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         notifications.bind(str(self.path("notify")))
         environment = {
-            "PATH": os.environ["PATH"], "AMQP_URL": self.trial.admin.url(user, await self.proxy.listen()),
+            "PATH": os.environ["PATH"], "AMQP_URL": url,
             "WORKER_NUMBER": str(self.number), "NOTIFY_SOCKET": str(self.path("notify")), "TASKWIRE_COLOR": "always",
-            "TASKWIRE_WITHIN": "20s",  # on a busy machine, a worker can need more than a second to answer
-            **self.trial.site.environment, **self.trial.job.environment}
-        self.path("in").write_text(stdin)
+            **self.trial.environment, **self.trial.site.environment, **self.trial.job.environment}
+        self.path("in").write_text("".join(f"{each}\n" for each in lines or ()))
         started = time.monotonic()
         with self.path("in").open() as source, self.path("out").open("w") as out, self.path("err").open("w") as err:
             self.popen = await asyncio.create_subprocess_exec(
-                self.trial.program, *self.arguments, stdin=source, stdout=out, stderr=err, env=environment,
-                cwd=self.trial.folder)
+                self.program, *self.arguments, stdin=asyncio.subprocess.PIPE if lines is None else source,
+                stdout=out, stderr=err, env=environment, cwd=self.trial.folder)
         self.watcher = asyncio.create_task(self.watch(notifications, started))
+
+    def feed(self, lines):
+        self.task_count += len(lines)
+        self.popen.stdin.write("".join(f"{each}\n" for each in lines).encode())
 
     async def watch(self, notifications, started):
         loop = asyncio.get_running_loop()
@@ -75,7 +77,8 @@ class Process:
         notifications.close()
         self.duration_s = time.monotonic() - started
         self.trial.on_exit(self)
-        await self.proxy.close()
+        if self.proxy:
+            await self.proxy.close()
 
     def on_notification(self, text):
         if b"READY=1" in text or b"STOPPING=1" in text:

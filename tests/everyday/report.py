@@ -49,6 +49,10 @@ def print_table(results, jobs, sites, known_failures):
         cells[trial.job.name, trial.site.name] = ", ".join(verdict) or "ok"
     rows = [["", *(site.name for site in sites)]]
     rows += [[job.name, *(cells.get((job.name, site.name), "-") for site in sites)] for job in jobs]
+    print_rows(rows)
+
+
+def print_rows(rows):
     widths = [max(map(len, column)) for column in zip(*rows)]
     for row in rows:
         print("  ".join(map(str.ljust, row, widths)).rstrip())

@@ -25,6 +25,8 @@ from chaos_support import Broker  # noqa: E402
 
 JOB_NAMES, SITE_NAMES = [each.name for each in JOBS], [each.name for each in SITES + LIMITED_SITES]
 STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
+BROKER_SH = HERE.parent / "support" / "broker.sh"
+NAME = os.path.basename(sys.argv[0])
 
 
 def parse_options():
@@ -54,9 +56,9 @@ def version_of(program):
     try:
         output = subprocess.check_output([program, "--version"], text=True, timeout=120)
     except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"run.py: expected an executable taskwire program: {error}")
+        sys.exit(f"{NAME}: expected an executable taskwire program: {error}")
     if not (version := re.match(r"taskwire (\d+)\.(\d+)\.(\d+)", output)):
-        sys.exit(f"run.py: expected a taskwire program, but '{program} --version' prints {output[:60]!r}")
+        sys.exit(f"{NAME}: expected a taskwire program, but '{program} --version' prints {output[:60]!r}")
     return tuple(map(int, version.groups()))
 
 
@@ -69,12 +71,11 @@ def stop_broker(script, home):
 
 def start_sites(sites, folder, cleanup):
     """Returns the administrator of each site."""
-    script = HERE.parent / "support" / "broker.sh"
     brokers = {}
     for conf in dict.fromkeys(site.conf for site in sites):
         home = str(folder / f"broker-{len(brokers)}")
-        cleanup.callback(stop_broker, script, home)
-        brokers[conf] = Broker(script, home, conf=conf)
+        cleanup.callback(stop_broker, BROKER_SH, home)
+        brokers[conf] = Broker(BROKER_SH, home, conf=conf)
     return [Admin(brokers[site.conf], site) for site in sites]
 
 
@@ -107,8 +108,6 @@ def run_jobs(program, version, folder, options, known):
 
 
 def main():
-    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))  # so that the brokers are stopped
-    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell ignores it for background commands
     options = parse_options()
     known = known_failures.read(HERE / "known-failures", JOB_NAMES, SITE_NAMES)
     program, earlier = find_or_build(options.program), options.against and find_or_build(options.against)
@@ -121,10 +120,16 @@ def main():
         return report.print_surprises(results, known, is_partial=bool(options.job or options.site))
 
 
-if __name__ == "__main__":
+def run_and_exit(suite):
+    signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))  # so that the brokers are stopped
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell ignores it for background commands
     try:
-        sys.exit(0 if main() else 1)
+        sys.exit(0 if suite() else 1)
     except KeyboardInterrupt:
-        print("run.py: interrupted", file=sys.stderr)
+        print(f"{NAME}: interrupted", file=sys.stderr)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         signal.raise_signal(signal.SIGINT)  # so that a shell loop ends too
+
+
+if __name__ == "__main__":
+    run_and_exit(main)

@@ -61,6 +61,20 @@ SITES = [
     Site("remote", round_trip_s=0.04),
 ]
 
+# The warnings that are right once a cluster has lost a node. None reports a task that has failed or was given up.
+NODE_LOSS = (
+    r"^connection lost: .*; trying again",
+    r"^the broker at .* did not answer in time",
+    r"^\d+ tasks? had to be published again",
+    r"^cannot (move a task|publish a result) to .*; trying again",
+    r"^the reply queue .* is unavailable; trying again",
+    r"^cannot check --shared-jobs: ",
+    r"^cannot know whether .*; still waiting",
+    r"looks empty, .* so this worker waits for them",
+    r"^the node of .* does not answer, so the roll call may miss workers",
+    r"has \d+ consumers? outside the roll call",
+)
+
 CHANNEL_LIMIT = r"no more than \d+ channels"
 LIMITED_SITES = [
     *(Site(f"channels-{count}", process_limits={"max-channels": count}, refusals=(CHANNEL_LIMIT,),

@@ -6,8 +6,8 @@
 attempt() { # attempt NAME
     echo "start $WORKER_NUMBER $1 ${TASK_ATTEMPT:-1} ${TASK_REDELIVERED:-0} ${TASK_BATCH_SIZE:-1}" >events
     status=0
+    case $1 in *held*) read -r _ <"$1.gate" ;; esac
     case $1 in
-    *held*) read -r _ <"$1.gate" ;;
     *flaky*) [ "$TASK_ATTEMPT" != 1 ] || status=1 ;;
     *broken*) [ -e fixed ] || status=65 ;;
     esac

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import dataclasses
 import json
+import math
 import os
 import pathlib
 import re
@@ -13,6 +14,7 @@ import traceback
 
 from admin import ALL_PERMISSIONS
 from process import Process
+from proxy import Proxy
 
 TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
@@ -29,6 +31,7 @@ class Task:
     queue: str
     attempts: list  # the expected values of $TASK_ATTEMPT
     may_be_redelivered: bool = False
+    repeats_max: int = 0  # of each attempt; only a lost node allows any
 
 
 @dataclasses.dataclass
@@ -40,9 +43,12 @@ class Attempt:
     worker: Process
     time: float
     busy_workers: list  # the worker of each other attempt that was running when this one started
+    end_time: float = math.inf
 
 
 class Trial:
+    environment = {"TASKWIRE_WITHIN": "20s"}  # on a busy machine, a worker can need more than a second to answer
+
     def __init__(self, program, job, site, admin, folder):
         self.program, self.job, self.site, self.admin, self.folder = program, job, site, admin, folder
         self.queues = [f"{job.name}_{each}" for each in job.queues]
@@ -84,14 +90,14 @@ class Trial:
             json.dumps({"body": self.new_tasks(queue, kind)[0], "routing_key": queue})
             for kind in kinds for queue in queues])
 
-    async def start(self, *arguments, lines=(), status=0):
-        process = Process(self, arguments, status)
-        process.task_count = len(lines)
+    async def start(self, *arguments, lines=(), status=0, program=None, **route):
+        process = Process(self, program or self.program, arguments, status)
+        process.task_count = len(lines or ())
         user = self.user
         if self.site.process_limits:
             user = await self.add_user(f"process-{process.number}", self.site.process_limits)
         self.processes.append(process)
-        await process.start(user, "".join(f"{each}\n" for each in lines))
+        await process.start(await self.url_for(process, user, **route), lines)
         return process
 
     async def run(self, *arguments, **options):
@@ -100,16 +106,16 @@ class Trial:
         await self.join(process)
         return process.stdout().splitlines()
 
-    async def start_service(self, *arguments, status=0):
+    async def start_service(self, *arguments, **options):
         """Returns the process when it is ready."""
-        process = await self.start(*arguments, status=status)
+        process = await self.start(*arguments, **options)
         await self.until(lambda: process.is_ready or process.status is not None, f"{process.subcommand} to be ready")
         return process
 
-    async def worker(self, queues, *options, command=(TASK_SH, "stdin"), status=0):
+    async def worker(self, queues, *options, command=(TASK_SH, "stdin"), **more):
         queues = [queues] if isinstance(queues, str) else queues
         queue_options = [word for each in queues for word in ("--queue", each)]
-        return await self.start_service("worker", *queue_options, *options, "--", *command, status=status)
+        return await self.start_service("worker", *queue_options, *options, "--", *command, **more)
 
     async def drain(self, queues, *options, **more):
         await self.join(await self.worker(queues, "--exit-when-empty", *options, **more))
@@ -180,6 +186,10 @@ class Trial:
         if self.is_complete:
             await self.count_what_is_left()
 
+    async def url_for(self, process, user):
+        process.proxy = Proxy(self.admin.broker.port, self.site.round_trip_s)
+        return self.admin.url(user, await process.proxy.listen())
+
     async def add_user(self, suffix, limits):
         name = f"{self.site.name}-{self.job.name}-{suffix}"
         await asyncio.to_thread(self.admin.add_user, name, self.permissions, limits)
@@ -243,11 +253,14 @@ class Trial:
         self.attempts.append(attempt)
         self.running.append(attempt)
         worker.task_count += 1
-        worker.round_trips_at_starts.append(worker.proxy.round_trips)
+        if worker.proxy:
+            worker.round_trips_at_starts.append(worker.proxy.round_trips)
 
     def on_end(self, worker, task, status):
         worker.failure_count += status != "0"
-        self.running = [each for each in self.running if (each.worker, each.task) != (worker, task)]
+        for attempt in [each for each in self.running if (each.worker, each.task) == (worker, task)]:
+            attempt.end_time = time.monotonic()
+            self.running.remove(attempt)
 
     def on_exit(self, process):
         self.read_events()

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A private RabbitMQ node for tests: all its files are in one folder, and it listens on loopback
-# only. It is independent of a system broker, and works as root and as any other user.
+# only, by default. It is independent of a system broker, and works as root and as any other user.
 set -euo pipefail
 
 usage() {
@@ -22,6 +22,8 @@ usage: broker.sh COMMAND DIR [ARGS...]
   free-port          print a loopback port nobody listens on
 
 environment:
+  TASKWIRE_BROKER_ADDRESS  for a node in a network namespace of its own: start takes this IPv4
+                           address instead of loopback; run every command in that namespace
   TASKWIRE_BROKER_API      if not empty, start enables the management plugin
   TASKWIRE_BROKER_CONF     lines appended to rabbitmq.conf by start; restart and resume rewrite
                            the file when it is set
@@ -40,7 +42,7 @@ END
 bin=${TASKWIRE_RABBITMQ_BIN:-/usr/lib/rabbitmq/bin}
 timeout_s=${TASKWIRE_BROKER_TIMEOUT:-240}
 dir='' root='' node='' amqp_port='' tls_port='' tls_dir='' dist_port='' epmd_port='' peer=''
-api_port=''
+api_port='' address=127.0.0.1
 
 fail() {
     echo "broker.sh: $*" >&2
@@ -76,6 +78,8 @@ alive() { # alive NAME MARK
 
 node_alive() { alive node "-taskwire_node $node"; }
 epmd_alive() { alive epmd "-port $epmd_port"; }
+is_on_loopback() { [[ $address == 127.0.0.1 ]]; }
+shares_epmd() { [[ $peer ]] && is_on_loopback; }
 
 # A dead process is a zombie until init collects it; one that is about to exec has no command line
 # yet.
@@ -97,7 +101,8 @@ await_false() { # await_false PREDICATE
 node_env() {
     unset NOTIFY_SOCKET ERL_LIBS ERL_FLAGS ERL_AFLAGS ERL_ZFLAGS "${!RABBITMQ_@}"
     export HOME=$dir LC_ALL=C.UTF-8 ERL_INETRC=$dir/inetrc ERL_CRASH_DUMP=$dir/erl_crash.dump
-    export ERL_EPMD_PORT=$epmd_port ERL_EPMD_ADDRESS=127.0.0.1
+    export ERL_EPMD_PORT=$epmd_port ERL_EPMD_ADDRESS=$address
+    is_on_loopback || export RABBITMQ_USE_LONGNAME=true
     export RABBITMQ_NODENAME=$node RABBITMQ_DIST_PORT=$dist_port
     export RABBITMQ_CONF_ENV_FILE=$dir/rabbitmq-env.conf
     export RABBITMQ_CONFIG_FILE=$dir/rabbitmq RABBITMQ_ADVANCED_CONFIG_FILE=$dir/advanced.config
@@ -107,14 +112,14 @@ node_env() {
     # Port 0: rabbitmqctl listens on any free port instead of fighting for eleven fixed ones.
     export RABBITMQ_CTL_DIST_PORT_MIN=0 RABBITMQ_CTL_DIST_PORT_MAX=0
     # Without spinning schedulers a call of rabbitmqctl takes a quarter less CPU.
-    export RABBITMQ_CTL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
+    export RABBITMQ_CTL_ERL_ARGS="-kernel inet_dist_use_interface {${address//./,}} \
         +S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none"
     # RabbitMQ's own log handler drops lines in a burst, and has no setting against that. So it writes
     # to a file that no test reads, and node.log comes from a handler without limits.
     local handler='{handler,lossless,logger_std_h,#{level=>info,formatter=>{rabbit_logger_text_fmt,#{}},'
     handler+='config=>#{burst_limit_enable=>false,drop_mode_qlen=>1000000000,flush_qlen=>1000000000}}}'
     # Two schedulers keep the memory small.
-    export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} \
+    export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {${address//./,}} \
         -kernel logger [$handler] +S 2:2 -start_epmd false ${TASKWIRE_BROKER_ERL_ARGS:-}"
 }
 
@@ -165,7 +170,8 @@ END
 
 write_conf() {
     {
-        echo "listeners.tcp.loopback = 127.0.0.1:$amqp_port"
+        echo "listeners.tcp.loopback = $address:$amqp_port"
+        is_on_loopback || echo "loopback_users = none"
         # A small disk must not block publishers, and the quorum log must not fill it.
         echo "disk_free_limit.absolute = 1MB"
         echo "raft.wal_max_size_bytes = 67108864"
@@ -194,7 +200,7 @@ write_files() { # write_files [PEER]
     mkdir -p "$dir/data"
     cookie=$(od -An -N20 -tx1 /dev/urandom | tr -d ' \n')
     if [[ ${1:-} ]]; then
-        # Members of a cluster share the port mapper and the cookie of the first.
+        # Members of a cluster share the cookie of the first, and on loopback its port mapper.
         peer=$(sed -n 's/^node=//p' "$1/broker.env")
         epmd_port=$(sed -n 's/^epmd_port=//p' "$1/broker.env")
         cookie=$(<"$1/.erlang.cookie")
@@ -208,8 +214,9 @@ write_files() { # write_files [PEER]
     fi
     # The port in the name keeps members of a cluster apart; "localhost" needs no DNS (inetrc).
     node=taskwire-$amqp_port@localhost
+    is_on_loopback || node=taskwire-$amqp_port@$address
     printf '%s=%s\n' node "$node" amqp_port "$amqp_port" dist_port "$dist_port" \
-        epmd_port "$epmd_port" peer "$peer" tls_port "$tls_port" >"$dir/broker.env"
+        epmd_port "$epmd_port" peer "$peer" tls_port "$tls_port" address "$address" >"$dir/broker.env"
     printf '%s=%q\n' tls_dir "$tls_dir" root "$root" api_port "$api_port" >>"$dir/broker.env"
     (umask 077 && echo "$cookie" >"$dir/.erlang.cookie")
     chmod 400 "$dir/.erlang.cookie"
@@ -232,8 +239,8 @@ launch() { # launch NAME COMMAND...
 
 boot() {
     local before deadline=$((SECONDS + timeout_s))
-    if [[ ! $peer ]] && ! epmd_alive; then
-        launch epmd epmd -address 127.0.0.1 -port "$epmd_port"
+    if ! shares_epmd && ! epmd_alive; then
+        launch epmd epmd -address "$address" -port "$epmd_port"
         # The process has its final command line only after setsid's exec.
         until epmd_alive; do
             kill -0 "$(<"$dir/epmd.pid")" 2>/dev/null && ((SECONDS < deadline)) || return 1
@@ -250,7 +257,7 @@ boot() {
         "${runner[@]}" "$bin/rabbitmq-server" -taskwire_node "$node")
     until (($(grep -cs 'Server startup complete' "$dir/node.log" || true) > before)); do
         ! is_dead "$(<"$dir/node.pid")" || return 1
-        [[ $peer ]] || epmd_alive || return 1
+        shares_epmd || epmd_alive || return 1
         ((SECONDS < deadline)) || return 1
         sleep 0.05
     done
@@ -280,7 +287,7 @@ halt() {
 }
 
 halt_epmd() {
-    if [[ ! $peer ]] && epmd_alive; then
+    if ! shares_epmd && epmd_alive; then
         kill -TERM "$(<"$dir/epmd.pid")" 2>/dev/null || true
         await_false epmd_alive
     fi
@@ -297,6 +304,7 @@ start() { # start [PEER]
     elif [[ -n $(ls -A "$dir") ]]; then
         fail "$dir is not empty and no broker's"
     fi
+    address=${TASKWIRE_BROKER_ADDRESS:-127.0.0.1}
     root=${TASKWIRE_BROKER_ROOT:+$(cd "$TASKWIRE_BROKER_ROOT" && pwd)}
     [[ -x $(scripts_folder)/rabbitmq-server ]] ||
         fail "no $(scripts_folder)/rabbitmq-server; install rabbitmq-server"
@@ -305,7 +313,7 @@ start() { # start [PEER]
         peer=''
         write_files "$@"
         ! boot || return 0
-        [[ ! $peer ]] && ! epmd_alive || grep -qsiE 'eaddrinuse|in use' "$dir/node.log" || break
+        ! shares_epmd && ! epmd_alive || grep -qsiE 'eaddrinuse|in use' "$dir/node.log" || break
         ((attempt < 5)) || break
         halt
         halt_epmd
@@ -321,7 +329,7 @@ sync_node() {
     # The second names the quorum queues of this node: one that is missing there begins anew, empty.
     for call in 'mnesia sync_log []' 'dets sync [ra_directory_reverse]'; do
         # -R lets the node name the caller. It refuses a fixed name while the last call is closing.
-        (node_env && erl_call -R -address "127.0.0.1:$dist_port" -a "$call") >/dev/null
+        (node_env && erl_call -R -address "$address:$dist_port" -a "$call") >/dev/null
     done
 }
 
@@ -365,7 +373,7 @@ main() {
     kill) load && kill_node ;;
     resume) resume ;;
     ctl) load && find_runner && node_env && exec "${runner[@]}" "$bin/rabbitmqctl" "$@" ;;
-    url) load && echo "amqp://guest:guest@127.0.0.1:$amqp_port/" ;;
+    url) load && echo "amqp://guest:guest@$address:$amqp_port/" ;;
     api-url)
         load
         [[ $api_port ]] || fail "the broker in $dir was started without TASKWIRE_BROKER_API"
