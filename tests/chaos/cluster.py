@@ -23,7 +23,7 @@ from ledger import Recoveries
 QUEUE = "cluster"
 # With pause_minority a node that wakes up after it was declared down stays separated for ever: when
 # RabbitMQ 3.10.8 checks for a minority, the others are back already. Silent nodes are declared down
-# after 9 to 15 s, not after 45 to 75 s.
+# after 9 to 15 s, not after 45 to 75 s. Khepri, the metadata store of 4.3, needs no such strategy.
 CONF, ERL = "cluster_partition_handling = autoheal", "-kernel net_ticktime 12"
 
 

@@ -16,7 +16,8 @@ NEXT_TASK, NEXT_SHARED_TASK, STATUS = COLUMNS = "next task", "next shared task",
 
 
 def tasks_on(trial, *workers):
-    return [each.task for each in trial.running if each.worker in workers and each.task in trial.gates]
+    """The held tasks that they run. After the fault, two of them can have the same."""
+    return {each.task for each in trial.running if each.worker in workers and each.task in trial.gates}
 
 
 async def backlog(trial, tasks):

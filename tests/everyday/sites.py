@@ -67,10 +67,11 @@ NODE_LOSS = (
     r"^the broker at .* did not answer in time",
     r"^\d+ tasks? had to be published again",
     r"^cannot (move a task|publish a result) to .*; trying again",
-    r"^the reply queue .* is unavailable; trying again",
+    r"^the reply queue .* is unavailable; (trying again|its tasks keep their slots)",
     r"^cannot check --shared-jobs: ",
     r"^cannot know whether .*; still waiting",
     r"looks empty, .* so this worker waits for them",
+    r"^stopped waiting for the tasks of the lost connection",
     r"^the node of .* does not answer, so the roll call may miss workers",
     r"has \d+ consumers? outside the roll call",
 )
