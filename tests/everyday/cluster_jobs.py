@@ -137,10 +137,13 @@ async def await_right_status(trial, queue, workers):
     alive = {each.popen.pid for each in workers}
     required = {each.popen.pid for each in workers[:2]}
     while trial.time_left() > 0:
-        found = json.loads((await trial.run("status", "--json", queue))[0])
-        listed = [each["pid"] for each in found["workers"] or ()]
-        if found["ready"] is not None and required <= set(listed) <= alive and len(set(listed)) == len(listed):
-            return
+        status = await trial.start("status", "--json", queue)
+        await trial.join(status)
+        if status.status == 0:
+            found = json.loads(status.stdout())
+            listed = [each["pid"] for each in found["workers"] or ()]
+            if found["ready"] is not None and required <= set(listed) <= alive and len(set(listed)) == len(listed):
+                return
         await asyncio.sleep(1)
     trial.give_up("status to be right")
 

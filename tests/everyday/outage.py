@@ -1,5 +1,6 @@
 """Jobs that run side by side while a cluster loses a node, and what that loss excuses."""
 import asyncio
+import contextlib
 import math
 import re
 import time
@@ -8,6 +9,7 @@ from judge import TASK_FAILURE
 from trial import STEP_MAX_S, Aborted, Trial
 
 HANG_S = 240  # for all steps while the node is down; it must be back before replies give up, after five minutes
+UNAVAILABLE = 69  # an exit status
 TRANSIT_S = 2  # for an acknowledgement to reach the queue, or a delivery to become a start
 
 
@@ -16,6 +18,9 @@ class Outage:
         self.cluster, self.fault, self.down_s = cluster, fault, down_s
         self.start_time = self.down_time = self.end_time = math.inf  # an orderly stop lies between the first two
         self.is_down, self.is_over = asyncio.Event(), asyncio.Event()
+
+    def is_under_way(self):
+        return self.is_down.is_set() and not self.is_over.is_set()
 
     async def run(self, trials):
         async with asyncio.TaskGroup() as group:
@@ -112,16 +117,15 @@ class ClusterTrial(Trial):
         await self.stop(*workers)
 
     def time_left(self):
-        if self.outage.is_down.is_set() and not self.outage.is_over.is_set():
+        if self.outage.is_under_way():
             return self.outage.start_time + HANG_S - time.monotonic()
         return STEP_MAX_S
 
     async def until(self, condition, what):
-        try:
-            if await asyncio.wait_for(self.wait_for(condition, STEP_MAX_S), max(self.time_left(), 0.1)):
-                return
-        except asyncio.TimeoutError:
-            pass
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(self.time_left()):
+                if await self.wait_for(condition, STEP_MAX_S):
+                    return
         self.give_up(what)
 
     def give_up(self, what):
@@ -166,6 +170,12 @@ class ClusterTrial(Trial):
         if attempt.time > self.outage.start_time:
             attempt.busy_workers = [each.worker for each in others if each.worker is worker
                                     or each.worker not in self.exposed or each.time > self.outage.start_time]
+
+    def on_exit(self, process):
+        """`status` reports a queue that has no leader yet. The job asks again."""
+        if process.subcommand == "status" and process.status == UNAVAILABLE and self.outage.is_under_way():
+            process.expected_status = UNAVAILABLE
+        super().on_exit(process)
 
     def excuse_deliveries(self):
         """A task that was in flight may be repeated once, with the flag. A later start may have just the flag,
