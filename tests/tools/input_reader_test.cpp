@@ -116,7 +116,9 @@ TEST_CASE("an ambiguous table names the line, the cause and the option") {
         {"a,b;c\n1,2;3\n",
          "line 1: the separator could be ',' or ';'; choose one with --separator"},
         {"a,b,a\n1,2,3\n",
-         "line 1: columns 1 and 3 have the same name, 'a'; name all columns with --columns"},
+         "line 1: columns 1 and 3 have the same name, 'a'; if this line is a task, give "
+         "--no-header; if it is the header, name all columns with --columns"},
+        {"1.5,0,0\n1.6,0,1\n", "have the same name, '0'; if this line is a task, give --no-header"},
         {"a,b\n0,x,y\n1,z,w\n", "line 1: the header has fewer cells than most rows; name all"},
         {"a,b,\n1,2,\n1,2,3,\n1,2,\n", "3: the row has a value in column 3, which has no name"},
         {"a,\nx,y\nz,w\n", "give --header-line N with the line number of the header"},
@@ -285,11 +287,16 @@ TEST_CASE("a pause ends the sample once there is a header and a row") {
 
 TEST_CASE("a pause after a title or a bad row changes nothing") {
     const std::string table = "id,name,x\n1,a,b\n2,c,d\n";
-    const std::pair<std::string, std::string> cases[] = {{"Connecting...\nConnected.\n\n", table},
-                                                         {"Account,12\nFrom,May\n\n", table},
-                                                         {"a,b\n1,2,3\n", "4,5\n6,7\n8,9\n"},
-                                                         {"a,b;c\n1,2;3\n", "4,5\n6,7\n"},
-                                                         {"name\nLee, Ann\n", "Bo\nCy\n"}};
+    const std::pair<std::string, std::string> cases[] = {
+        {"Connecting...\nConnected.\n\n", table},
+        {"Sales report\nGenerated on Monday\n", table},
+        {"a\nb\nc\n", table},
+        {"Connecting\nConnected\nid,name,x\n", "1,a,b\n2,c,d\n"},
+        {"url\na\nb\n", "c\n"},
+        {"Account,12\nFrom,May\n\n", table},
+        {"a,b\n1,2,3\n", "4,5\n6,7\n8,9\n"},
+        {"a,b;c\n1,2;3\n", "4,5\n6,7\n"},
+        {"name\nLee, Ann\n", "Bo\nCy\n"}};
     for (const auto& each : cases) {
         CAPTURE(each.first);
         input_reader reader({.format = input_format::csv});
@@ -304,15 +311,24 @@ TEST_CASE("a pause after a title or a bad row changes nothing") {
           10);
 }
 
+TEST_CASE("a short single column is not held if an option settles it") {
+    for (const csv_options& each : {csv_options{.header_line = 1}, csv_options{.columns = {"x"}}}) {
+        input_reader reader({.format = input_format::csv, .csv = each});
+        CHECK(reader.read("url\na\n", more_input::paused).records.size() == 1);
+    }
+}
+
 TEST_CASE("a single column that was decided at a pause is checked against later rows") {
     input_reader reader({.format = input_format::csv});
-    REQUIRE(reader.read("Connecting\nConnected\n", more_input::paused).records.size() == 1);
+    REQUIRE(
+        reader.read("Connecting\nConnected\nReading\nDone\n", more_input::paused).records.size() ==
+        3);
     SUBCASE("a table stops the input") {
         CHECK(reader.read("id,name,x\n1,a,b\n", more_input::paused).records.empty());
         const record_batch& batch = reader.read("2,c,d\n", more_input::none);
-        CHECK(batch.fault.value_or(input_fault{}).resume_options == "--header-line 3");
+        CHECK(batch.fault.value_or(input_fault{}).resume_options == "--header-line 5");
         CHECK(batch.unparsed == "id,name,x\n1,a,b\n2,c,d\n");
-        CHECK(batch.unparsed_line == 3);
+        CHECK(batch.unparsed_line == 5);
     }
     SUBCASE("a value with a separator does not") {
         CHECK(reader.read("Bo\n", more_input::expected).records.size() == 1);

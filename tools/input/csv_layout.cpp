@@ -18,6 +18,7 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::size_t paused_title_row_count_max = 10;
+constexpr std::size_t undivided_title_row_count_max = 3;
 constexpr std::size_t shown_name_size = 40;
 constexpr std::string_view header_remedy =
     "give --header-line N with the line number of the header";
@@ -35,6 +36,14 @@ bool starts_like_r_table(std::string_view text) {
     text.remove_prefix(end);
     return text.starts_with(R"(" ")") || text.starts_with("\"\n\"1\" ") ||
            text.starts_with("\"\r\n\"1\" ");
+}
+
+/// True for a few rows of one cell. They may be a title, which a header may already follow.
+bool may_be_title(std::span<const sample_row> rows) {
+    const bool may_end_in_header =
+        rows.back().source.find_first_of(usual_separators) != std::string_view::npos;
+    return rows.size() <= undivided_title_row_count_max + (may_end_in_header ? 1 : 0) &&
+           std::ranges::all_of(rows, [](const sample_row& row) { return row.cells.size() == 1; });
 }
 
 /// Finds a layout step by step. Each step can set its fault.
@@ -108,6 +117,8 @@ class layout_finder {
         if (is_header_known())
             return sample.rows.size() > (options_.lacks_header ? 0U : 1U);
         if (sample.rows.size() < 2 || std::ranges::all_of(sample.rows, is_comment_row))
+            return false;
+        if (options_.columns.size() != 1 && may_be_title(sample.rows))
             return false;
         // An empty row may end a title, unless the rows are double-spaced.
         if (sample.ends_in_empty_row && !sample.rows.back().follows_empty_row &&
@@ -335,7 +346,8 @@ class layout_finder {
             if (!is_new && !name.empty()) {
                 fail(fmt::format("line {}: columns {} and {} have the same name, {}", header.line,
                                  first->second, layout_.columns.size(), quoted_name(name)),
-                     "name all columns with --columns NAME,NAME,…");
+                     "if this line is a task, give --no-header; if it is the header, name all "
+                     "columns with --columns NAME,NAME,…");
             }
         }
     }
