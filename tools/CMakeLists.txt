@@ -82,13 +82,13 @@ taskwire_add_room(health
     USES taskwire_tools_scheduler taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(console
     SOURCES duration_histogram.cpp full_screen.cpp log_histogram.cpp progress.cpp rate_meter.cpp
-        redrawn_line.cpp reporter.cpp status_ticker.cpp stderr_buffer.cpp summary.cpp terminal.cpp
-        text_table.cpp
+        redrawn_line.cpp repeat_filter.cpp reporter.cpp status_ticker.cpp stderr_buffer.cpp
+        summary.cpp terminal.cpp text_table.cpp
     USES taskwire_tools_io taskwire_tools_units)
 taskwire_add_room(cli
-    SOURCES command_line.cpp config_file.cpp console.cpp help.cpp hide_urls.cpp log_record.cpp
-        mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp program.cpp
-        selection_options.cpp shared_options.cpp shell_word.cpp text_file.cpp
+    SOURCES command_line.cpp config_file.cpp console.cpp foreign_options.cpp help.cpp hide_urls.cpp
+        log_record.cpp mistakes.cpp nearest_name.cpp option.cpp option_sources.cpp option_value.cpp
+        program.cpp selection_options.cpp shared_options.cpp shell_word.cpp text_file.cpp
     USES taskwire_tools_console taskwire_tools_task_format)
 target_include_directories(taskwire_tools_cli SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
 target_compile_definitions(taskwire_tools_cli PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")

@@ -103,7 +103,8 @@ TEST_CASE("limits") {
         of(reply_code::precondition_failed, "PRECONDITION_FAILED - cannot declare queue 'q': queue "
                                             "limit in vhost 'nov' (2) is reached");
     CHECK(queues.problem == "cannot create queue 'q': vhost 'nov' may have no more than 2");
-    CHECK(queues.remedy.ends_with(R"(rabbitmqctl set_vhost_limits -p nov '{"max-queues":100}')"));
+    CHECK(queues.remedy.ends_with(R"(rabbitmqctl set_vhost_limits -p nov '{"max-queues":100}')"
+                                  "  # add the vhost's other limits"));
     CHECK(to_int(queues.code) == 78);
     const auto cluster = of(
         reply_code::precondition_failed,

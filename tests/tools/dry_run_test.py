@@ -119,6 +119,15 @@ class DryRun(unittest.TestCase):
             tasks, messages = process.communicate(b"Bo\nCy\n", 60)
             self.assertEqual((tasks.count(b'{"name"'), messages.count(b"paused after line 2")), (3, 1))
 
+    def test_repeated_complaints_are_counted(self):
+        text = b"id;city\n" + b"1;S\xe3o Paulo\n2;Rome\nid;city\n" * 100 + b"3\n"
+        messages = dry_run(text, "--csv", "-q", expect=65)[1]
+        for each in ("--encoding", "repeats the header"):
+            self.assertEqual(messages.count(each), 6)
+            self.assertRegex(messages, "95 more like this.*" + each)
+            self.assertEqual(dry_run(text, "--csv", "-v", expect=65)[1].count(each), 100)
+        self.assertIn("line 302: the row has only 1 of 2 cells", messages)
+
     def test_no_header_line_is_advised_below_unsent_rows(self):
         messages = dry_run(b"a,b\nbad\n1,2\nb,a\n3,4\n", "--csv", "--stop-on-error", expect=65)[1]
         self.assertIn("publish the unsent rows above", messages)

@@ -74,8 +74,8 @@ TEST_CASE("an unknown option is named, with the one that was probably meant") {
     CHECK(tool.meant({"--bogus"}).empty());
     CHECK(tool.complaint({"-mails"}) ==
           "unknown option '-mails'; put -- before a QUEUE that starts with '-'");
-    CHECK(tool.meant({"-mails", "x"}) == strings{"--", "-mails"});
-    CHECK(tool.meant({"-mails", "-q"}).empty()); // -q would be an operand
+    CHECK(tool.meant({"-k", "mails"}).empty()); // `-- -k` would make it the queue
+    CHECK(tool.meant({"--d=,"}) == strings{"--delimiter=,"});
 }
 
 TEST_CASE("a long option with one dash is no cluster of short ones") {
@@ -132,17 +132,27 @@ TEST_CASE("a command's options are its own") {
     const strings right{"q", "grep", "--delay=", "-delay", "–delay"};
     CHECK(worker.check(right) == right);
     CHECK(worker.complaint({"q", "—delay"}).find("long dash") != std::string::npos);
-    CHECK(worker.meant({"-mails", "grep", "-x"}) == strings{"--", "-mails"});
+    CHECK(worker.complaint({"-mails", "grep", "-x"}).starts_with("unknown option '-mails'; put"));
 }
 
 TEST_CASE("near names") {
     const strings names{"exit-when-empty", "exit-when-idle", "retry", "json"};
     CHECK(nearest_name("rtery", names) == "retry");
-    CHECK(nearest_name("retries", names) == "retry"); // a synonym
+    CHECK(nearest_name("exit-on-empty", names) == "exit-when-empty"); // a synonym
     CHECK(nearest_name("retrieve", names).empty());
     CHECK(nearest_name("exit-when", names).empty()); // two
     CHECK(nearest_name("exit-when-i", names) == "exit-when-idle");
     CHECK(nearest_name("jsn", names) == "json");
     CHECK(nearest_name("js", names).empty());
     CHECK(nearest_name("jxxn", names).empty());
+}
+
+TEST_CASE("a command line is corrected only if the name leaves no doubt") {
+    CHECK(is_surely_meant("jsno", "json"));
+    CHECK(is_surely_meant("exit-when-i", "exit-when-idle"));
+    CHECK(is_surely_meant("concurrency", "jobs"));
+    CHECK_FALSE(is_surely_meant("confirm", "confirm-timeout"));
+    CHECK_FALSE(is_surely_meant("files", "fields"));
+    CHECK_FALSE(is_surely_meant("tty", "ttl"));
+    CHECK_FALSE(is_surely_meant("stop", "top"));
 }

@@ -66,7 +66,8 @@ TEST_CASE("an exchange takes the queue's place") {
     const auto standard = parse({"--exchange=", "--routing-key=q", "body"});
     CHECK(standard.exchange == "");
     CHECK(standard.bodies == strings{"body"});
-    CHECK(failure_of({"-r", "k", "q"}) == "--routing-key needs --exchange");
+    CHECK(failure_of({"-r", "k", "q"}) ==
+          "--routing-key needs --exchange; give a queue as an argument instead");
     CHECK(failure_of({"-e", "ex", "--create"}) ==
           "--create needs a QUEUE, so it cannot be combined with --exchange");
 }

@@ -27,7 +27,8 @@ advice on_queue_limit(const refusal_details& found, const advice_context& contex
     const std::string where =
         is_for_vhost ? fmt::format("vhost '{}'", found.owner) : std::string{"the cluster"};
     const std::string raise =
-        is_for_vhost ? fmt::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')",
+        is_for_vhost ? fmt::format(R"(rabbitmqctl set_vhost_limits {} '{{"max-queues":{}}}')"
+                                   "  # add the vhost's other limits",
                                    vhost_option(found.owner), suggest_limit(limit))
                      : std::string{"cluster_queue_limit in rabbitmq.conf"};
     return {fmt::format("cannot create queue '{}': {} may have no more than {}", found.name, where,

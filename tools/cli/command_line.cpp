@@ -89,10 +89,14 @@ class filler {
             if (!decided_.contains(name) && is_first_choice(name, values)) {
                 set(name, given);
                 filled.push_back(name);
+                if (given.back().is_for_all_tools)
+                    inherited_["--" + name] = given.back().place;
             }
         for (const std::string& name : filled)
             decide(name);
     }
+
+    const std::map<std::string, std::string>& inherited() const { return inherited_; }
 
   private:
     void decide(const std::string& name) {
@@ -134,6 +138,7 @@ class filler {
     CLI::App& app_;
     const command_table& table_;
     std::set<std::string> decided_;
+    std::map<std::string, std::string> inherited_;
 };
 
 /// CLI11 would take the argument after `--name=` as the value. A NUL, which no argument can
@@ -266,7 +271,8 @@ command_line parse_command_line(const command_table& table,
     return {.operands = operands_of(app),
             .given = given_options(app),
             .typed = typed,
-            .ends_with_literal = ends_with_literal(app)};
+            .ends_with_literal = ends_with_literal(app),
+            .inherited = fill.inherited()};
 }
 
 } // namespace taskwire::tools

@@ -4,6 +4,7 @@
 #include <cli/option_value.hpp>
 #include <cli/usage_error.hpp>
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,6 +22,9 @@ struct command_line {
     std::set<std::string> given = {};
     std::set<std::string> typed = {}; // those that are arguments
     bool ends_with_literal = false;   // the last operand comes after `--`
+    /// The options that come from a setting for all tools, with its place: `$TASKWIRE_TTL`, or a
+    /// line before the first section.
+    std::map<std::string, std::string> inherited = {};
 };
 
 /// Parses `arguments` (without the program's name), then takes missing options from

@@ -89,6 +89,7 @@ std::vector<config_entry> read_config_file(const std::string& path, std::string_
     std::istringstream lines(read_text_file("--config", path));
     std::vector<config_entry> result;
     std::string_view here = section;
+    bool is_in_section = false;
     std::string line;
     for (int number = 1; std::getline(lines, line); ++number) {
         const std::string_view text = trimmed(line);
@@ -97,12 +98,15 @@ std::vector<config_entry> read_config_file(const std::string& path, std::string_
             continue;
         if (text.starts_with('[')) {
             here = read_section(text);
+            is_in_section = true;
             if (here.empty())
                 warnings.push_back(fmt::format("{}: ignoring this section; the valid ones are "
                                                "[producer], [worker], [schedule] and [bench]",
                                                place));
-        } else if (here == section)
+        } else if (here == section) {
             result.push_back(read_entry(text, place));
+            result.back().is_in_section = is_in_section;
+        }
     }
     return result;
 }

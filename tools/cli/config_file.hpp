@@ -12,6 +12,7 @@ struct config_entry {
     std::string value;
     std::string place;   // file:line, for messages
     std::string comment; // behind the value; "" if there is none, or if quotes tell them apart
+    bool is_in_section = false;
 };
 
 /// The entries for all tools, and those under `[section]`; the sections are named after the tools.

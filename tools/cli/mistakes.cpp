@@ -1,5 +1,6 @@
 #include <cli/mistakes.hpp>
 
+#include <cli/foreign_options.hpp>
 #include <cli/nearest_name.hpp>
 #include <cli/option_value.hpp>
 #include <cli/usage_error.hpp>
@@ -52,29 +53,30 @@ bool is_long_option(const command_table& table, std::string_view name) {
     return name.size() > 1 && table.find("--" + std::string(name)) != nullptr;
 }
 
-[[noreturn]] void refuse(const command_table& table, const argument_list& arguments,
-                         const std::string& argument) {
+[[noreturn]] void refuse(const command_table& table, const std::string& argument) {
     const std::string_view name = name_in(argument);
+    const std::string_view letters = without_dashes(name);
     const std::string problem = argument.front() == '-'
                                     ? fmt::format("unknown option '{}'", shown(argument))
                                     : fmt::format("'{}' starts with a long dash", shown(argument));
-    if (name == "--queue")
-        throw usage_error(problem + "; give the queue as an argument");
-    const std::string meant = nearest_option(table, without_dashes(name));
-    if (!meant.empty())
+    const bool has_number = name.find_first_of("0123456789") == 2; // -P4
+    const std::string_view advice =
+        advise_on_foreign_option(table.name, has_number ? name.substr(0, 2) : name);
+    if (!advice.empty())
+        throw usage_error(fmt::format("{}; {}", problem, advice));
+    if (const std::string meant = nearest_option(table, letters); !meant.empty()) {
+        const std::string value = argument.substr(name.size());
+        // A short option would take the `=` for a part of its value.
+        const std::string right = value.empty() ? meant : table.find(meant)->long_name() + value;
+        const bool is_sure = is_surely_meant(letters, without_dashes(meant));
         throw usage_error(fmt::format("{}; did you mean {}?", problem, meant),
-                          {argument, {meant + argument.substr(name.size())}});
+                          {argument, is_sure ? argument_list{right} : argument_list{}});
+    }
     if (table.operands.empty() || argument.starts_with("--"))
         throw usage_error(problem);
-    // `--` would also turn the options that follow into operands.
-    const bool has_more_options =
-        !table.ends_with_command &&
-        std::any_of(std::ranges::find(arguments, argument) + 1, arguments.end(),
-                    [](const std::string& each) { return each.starts_with('-'); });
-    const bool can_correct = shown(argument) == argument && !has_more_options;
+    // It gets no corrected command line, because it is more often an option of another program.
     throw usage_error(
-        fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands),
-        {argument, can_correct ? argument_list{"--", argument} : argument_list{}});
+        fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands));
 }
 
 /// True if `value` is an argument of its own, behind a name of its option.
@@ -132,15 +134,15 @@ void refuse_mistakes(const command_table& table, const std::vector<std::string>&
     for (const std::string& each : arguments)
         if (each.starts_with('-') && is_long_option(table, name_in(each).substr(1)) &&
             !is_value_or_literal(each, parsed))
-            refuse(table, arguments, each);
+            refuse(table, each);
     for (const std::string& each : parsed.unclaimed) {
         if (each.size() > 1 && each.starts_with('-'))
-            refuse(table, arguments, origin_of(each, arguments));
+            refuse(table, origin_of(each, arguments));
         const std::string_view text = without_dashes(each);
         const bool is_pasted = text.size() + 1 < each.size() && !text.starts_with(' ');
         const bool is_first = &each == &parsed.unclaimed.front();
         if (is_pasted && (is_first || is_long_option(table, name_in(text))))
-            refuse(table, arguments, each);
+            refuse(table, each);
     }
     for (const parsed_arguments::given_value& each : parsed.values)
         check_value(table, arguments, each);

@@ -12,17 +12,10 @@ constexpr std::size_t beginning_size_min = 3;
 
 /// What other tools call our subcommands, actions and options.
 constexpr std::pair<std::string_view, std::string_view> synonyms[] = {
-    {"publish", "producer"},
-    {"send", "producer"},
-    {"consume", "worker"},
-    {"list", "ls"},
-    {"delete", "rm"},
-    {"remove", "rm"},
-    {"retries", "retry"},
-    {"concurrency", "jobs"},
-    {"exit-on-empty", "exit-when-empty"},
-    {"timeout", "wait-timeout"},
-    {"json", "records"}};
+    {"publish", "producer"}, {"send", "producer"},
+    {"consume", "worker"},   {"list", "ls"},
+    {"delete", "rm"},        {"remove", "rm"},
+    {"concurrency", "jobs"}, {"exit-on-empty", "exit-when-empty"}};
 
 /// How many letters must be inserted, deleted, replaced, or exchanged with the next one.
 /// Source: optimal string alignment distance.
@@ -43,12 +36,24 @@ std::size_t distance(std::string_view from, std::string_view to) {
     return last.back();
 }
 
+bool is_synonym(std::string_view typed, std::string_view name) {
+    return std::ranges::count(synonyms, std::pair{typed, name}) > 0;
+}
+
 } // namespace
 
+bool is_surely_meant(std::string_view typed, std::string_view name) {
+    if (name.starts_with(typed))
+        return name.find('-', typed.size()) == std::string_view::npos;
+    // `stop` is no misspelling of `top`.
+    return is_synonym(typed, name) ||
+           (typed.size() > 3 && typed.substr(1) != name && distance(typed, name) == 1);
+}
+
 std::string nearest_name(std::string_view typed, const std::vector<std::string>& names) {
-    for (const auto& [theirs, ours] : synonyms)
-        if (typed == theirs && std::ranges::count(names, ours) > 0)
-            return std::string(ours);
+    for (const std::string& name : names)
+        if (is_synonym(typed, name))
+            return name;
     // Of a short word, two letters are too much.
     std::size_t least = typed.size() < 5 ? 2 : 3;
     std::string result;

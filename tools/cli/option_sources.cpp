@@ -1,6 +1,7 @@
 #include <cli/option_sources.hpp>
 
 #include <cli/config_file.hpp>
+#include <cli/foreign_options.hpp>
 #include <cli/mistakes.hpp>
 #include <cli/option_value.hpp>
 #include <cli/usage_error.hpp>
@@ -17,6 +18,13 @@ namespace {
 /// `#`.
 bool may_belong_to_value(std::string_view comment, const option& of) {
     return comment.size() > 1 && (is_free_text(of) || (comment[1] != ' ' && comment[1] != '\t'));
+}
+
+std::string hint_for(const command_table& table, const std::string& name) {
+    if (const auto advice = advise_on_foreign_option(table.name, "--" + name); !advice.empty())
+        return fmt::format("; {}", advice);
+    const std::string meant = nearest_option(table, name);
+    return meant.empty() ? "" : "; did you mean " + table.find(meant)->long_name().substr(2) + "?";
 }
 
 } // namespace
@@ -41,12 +49,9 @@ option_values read_config(const command_table& table, const std::string& path,
         const bool is_for_others = table.shares_section() || entry.name == "api-url";
         if (known == nullptr ? is_for_others : table.typed_only.contains(known->long_name()))
             continue;
-        if (known == nullptr || known->is_built_in()) {
-            const std::string meant = known == nullptr ? nearest_option(table, entry.name) : "";
-            throw usage_error(
-                fmt::format("{}: unknown option '{}'{}", entry.place, entry.name,
-                            meant.empty() ? "" : "; did you mean " + meant.substr(2) + "?"));
-        }
+        if (known == nullptr || known->is_built_in())
+            throw usage_error(fmt::format("{}: unknown option '{}'{}", entry.place, entry.name,
+                                          known == nullptr ? hint_for(table, entry.name) : ""));
         const std::string& name = entry.name;
         if (name == "config")
             throw usage_error(
@@ -55,7 +60,7 @@ option_values read_config(const command_table& table, const std::string& path,
             warnings.push_back(fmt::format("{}: the value of '{}' ends at '{}', which starts a "
                                            "comment; quote the value to keep all of it",
                                            entry.place, name, entry.comment.front()));
-        result[name].push_back({entry.value, entry.place});
+        result[name].push_back({entry.value, entry.place, !entry.is_in_section});
     }
     return result;
 }

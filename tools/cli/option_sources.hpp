@@ -13,6 +13,7 @@ namespace taskwire::tools {
 struct sourced_value {
     std::string value;
     std::string place;
+    bool is_for_all_tools = true; // false in a section of the file
 };
 
 /// By long name, without its dashes.

@@ -35,7 +35,7 @@ bool is_plain(const std::string& argument) {
 std::string remedy_for(const invocation& call, const correction& meant) {
     std::vector<std::string> arguments = call.arguments;
     const auto wrong = std::find(arguments.begin(), arguments.end(), meant.wrong);
-    if (wrong != arguments.end() && !meant.right.empty()) {
+    if (std::ranges::count(arguments, meant.wrong) == 1 && !meant.right.empty()) {
         arguments.insert(arguments.erase(wrong), meant.right.begin(), meant.right.end());
         const std::string command = fmt::format("{} {}", call.command, fmt::join(arguments, " "));
         if (command.size() <= command_size_max &&

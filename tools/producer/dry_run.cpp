@@ -1,5 +1,6 @@
 #include <producer/dry_run.hpp>
 
+#include <console/repeat_filter.hpp>
 #include <io/descriptor.hpp>
 #include <io/escalate.hpp>
 #include <producer/input_loop.hpp>
@@ -30,6 +31,7 @@ class task_preview {
     task_preview(const producer_options& options, reporter& log)
         : options_(options),
           log_(log),
+          refusals_(log),
           messages_(defaults_of(options)),
           input_(io_.get_executor(), options, 0, log) {}
 
@@ -56,6 +58,7 @@ class task_preview {
                              .end_batch = [this] { flush(); }};
         const std::optional<advice> error = co_await input_.run(sink);
         flush();
+        refusals_.report_counts();
         end_.input_finished = input_.is_finished() || end_.output_failed;
         if (error) {
             log_.error(error->problem, error->remedy);
@@ -68,7 +71,8 @@ class task_preview {
             return show(task.content);
         ++end_.counts.refused;
         end_.has_bad_lines = end_.has_bad_lines || task.refusal->is_malformed;
-        log_.error(task.refusal->problem, task.refusal->remedy);
+        if (refusals_.admit(task.refusal->problem))
+            log_.error(task.refusal->problem, task.refusal->remedy);
         if (has_too_many_errors())
             input_.stop();
     }
@@ -101,6 +105,7 @@ class task_preview {
 
     const producer_options& options_;
     reporter& log_;
+    repeat_filter refusals_;
     message_builder messages_;
     asio::io_context io_;
     input_loop input_;

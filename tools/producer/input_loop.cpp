@@ -1,5 +1,6 @@
 #include <producer/input_loop.hpp>
 
+#include <console/repeat_filter.hpp>
 #include <producer/record_count.hpp>
 #include <producer/results.hpp>
 
@@ -99,6 +100,7 @@ asio::awaitable<void> input_loop::feed_stdin() {
     const bool is_structured = options_.reading.is_structured();
     input_reader reader(options_.reading);
     std::vector<char> chunk(chunk_size);
+    repeat_filter warnings(log_);
     bool reports_pause = false;
     while (state_ == state::reading) {
         const std::optional<std::size_t> size = co_await read_stdin(chunk, reports_pause);
@@ -109,7 +111,8 @@ asio::awaitable<void> input_loop::feed_stdin() {
         reports_pause = more == more_input::expected && !batch.unparsed.empty();
         is_stdin_read_ = more == more_input::none && !batch.fault;
         for (const std::string& each : batch.warnings)
-            is_structured ? log_.important_warning(each) : log_.warning(each);
+            if (warnings.admit(each))
+                is_structured ? log_.important_warning(each) : log_.warning(each);
         if (more == more_input::paused && !batch.fault)
             report_held_lines(batch);
         if (sink_.start_batch)
@@ -129,6 +132,7 @@ asio::awaitable<void> input_loop::feed_stdin() {
             state_ = state::finished;
         }
     }
+    warnings.report_counts();
 }
 
 /// Reads once more after a fault: only the end of the input shows that a line without a line end is

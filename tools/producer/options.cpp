@@ -182,7 +182,8 @@ void check_target(const command_line& line, const raw_options& raw, producer_opt
             throw usage_error("--create needs a QUEUE, so it cannot be combined with --exchange");
     } else {
         if (line.given.contains("--routing-key"))
-            throw usage_error("--routing-key needs --exchange");
+            throw usage_error(
+                "--routing-key needs --exchange; give a queue as an argument instead");
         if (operands.empty() && out.is_dry_run)
             operands.emplace_back("QUEUE");
         if (operands.empty())

@@ -34,7 +34,7 @@ std::string render_overview() {
         names.emplace_back(each.name);
     if (const std::string meant = nearest_name(word, names); !meant.empty())
         throw usage_error(fmt::format("unknown subcommand '{}'; did you mean {}?", word, meant),
-                          {word, {meant}});
+                          is_surely_meant(word, meant) ? correction{word, {meant}} : correction{});
     const bool is_name = std::ranges::all_of(word, [](char c) { return c >= 'a' && c <= 'z'; });
     throw usage_error(fmt::format("unknown subcommand{}; use one of {}",
                                   is_name ? " '" + word + "'" : "", fmt::join(names, ", ")));
