@@ -52,6 +52,23 @@ class Names(unittest.TestCase):
             self.assertEqual(run("-h", program=self.folder / name), run("worker", "-h"))
         self.assertEqual(run("-h", program="any name", executable=f"{TASKWIRE}-worker"), run("worker", "-h"))
 
+    def test_an_option_of_another_program_gets_advice_and_no_command_line(self):
+        for line, advice in {"worker --retries 3 q x": "--max-attempts", "worker -P 4 q x": "--jobs",
+                             "worker -P4 q x": "--jobs", "worker -n 1 q x": "--batch", "worker --group q x": "--output",
+                             "worker --arg-file f q x": "taskwire producer", "worker --files q x": "--fields?",
+                             "worker -t q x": "put --", "producer q -b text": "as an argument",
+                             "producer -p q x": "--transient", "producer --vhost v q x": "--url",
+                             "stop q": "top?", "remove q": "move?", "failed list list": "ls?"}.items():
+            problem, remedy = run(*line.split(), expect=64).splitlines()
+            self.assertIn(advice, problem)
+            self.assertRegex(remedy, "^  see '.* --help'$", line)
+        (self.folder / "config").write_text("retries = 3\n")
+        self.assertIn("--max-attempts", run("worker", "--config", self.folder / "config", "q", expect=64))
+
+    def test_a_queue_is_not_taken_for_the_times_of_a_schedule(self):
+        for line in (["--status", "mails"], ["--status", "--name", "nightly", "2nd"], ["mails", "@daily"]):
+            self.assertRegex(run("schedule", *line, expect=64), "is not WHEN; .*before QUEUE.*--file")
+
     def test_a_mistake_is_corrected_in_the_form_that_was_typed(self):
         self.assertEqual(run("wroker", "mails", expect=64),
                          "taskwire: unknown subcommand 'wroker'; did you mean worker?\n  taskwire worker mails\n")

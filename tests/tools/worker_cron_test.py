@@ -251,6 +251,21 @@ class Schedule(AdminCase):
         until(lambda: self.count(self.failed), "an expired run")
         self.assertEqual(self.take(self.failed)[1].headers["x-death"][0]["original-expiration"], "10")
 
+    def test_a_ttl_for_all_tools_is_reported(self):
+        def first_line(*options, **variables):
+            command = self.program("schedule", "--create", *options, "@every 1s", self.queue)
+            scheduler = self.launch(command, env={**os.environ, **variables})
+            line = scheduler.stderr.readline().decode()
+            self.end(scheduler)
+            return line
+
+        self.assertIn("expire after 1m in the queue, because $TASKWIRE_TTL", first_line(TASKWIRE_TTL="1m"))
+        self.assertNotIn("TTL", first_line("--ttl", "1h", TASKWIRE_TTL="1m"))
+        self.file.write_text("ttl = 1m\n[schedule]\n")
+        self.assertIn(f"because {self.file}:1 sets a TTL", first_line("--config", self.file))
+        self.file.write_text("[schedule]\nttl = 1m\n")
+        self.assertNotIn("TTL", first_line("--config", self.file))
+
     def test_missing_and_held_queues_do_not_stop_the_others(self):
         self.declare()
         held = self.more_queues(2)

@@ -4,7 +4,10 @@
 #include <cli/text_file.hpp>
 #include <input/task_times.hpp>
 #include <schedule/planner.hpp>
+#include <units/duration.hpp>
 #include <units/time_point.hpp>
+
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -110,6 +113,11 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
         throw usage_error("WHEN cannot set a time zone; use --tz");
     if (words[0].find(": ") != std::string::npos)
         throw usage_error("WHEN cannot name the entry; use --name");
+    if (words[0].find_first_of(" \t@*") == std::string::npos)
+        throw usage_error(fmt::format(
+            "'{}' is not WHEN; {}give the times before QUEUE, as in '0 * * * *' QUEUE or @daily "
+            "QUEUE, or give --file",
+            words[0], options.shows_status ? "--status needs the schedulers' entries, so " : ""));
     const bool has_queue = words.size() > 1;
     words.resize(3);
     entry result = parse_entry(words[0], options.local, words[1], words[2], options.name);
@@ -119,6 +127,19 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
     else if (!options.next_count)
         throw usage_error("QUEUE is missing");
     return result;
+}
+
+/// Such a setting may be meant for the producer alone.
+void warn_of_inherited_ttl(const command_line& line, schedule_options& options) {
+    const auto source = line.inherited.find("--ttl");
+    if (source == line.inherited.end() || !options.ttl || options.next_count ||
+        options.shows_status)
+        return;
+    options.shared.warnings.push_back(fmt::format(
+        "runs expire after {} in the queue, because {} sets a TTL for all tools; {}",
+        spell_duration(*options.ttl), source->second,
+        source->second.starts_with('$') ? "unset it for schedule, or confirm it with --ttl"
+                                        : "move it under [producer] or [schedule]"));
 }
 
 } // namespace
@@ -139,6 +160,7 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
     if (!out.name.empty() && !out.file.empty())
         throw usage_error(
             "--name cannot be combined with --file; start the entry's line with NAME:");
+    warn_of_inherited_ttl(line, out);
     out.local = zone::named(times.zone_name);
     out.local.select();
     if (!times.from.empty()) {
