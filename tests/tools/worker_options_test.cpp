@@ -334,13 +334,30 @@ TEST_SUITE("the supply of tasks") {
         CHECK(complaint({"q", "amqp://me:secret@host"}) == "a URL needs --url before it");
     }
 
+    TEST_CASE("placeholders of GNU parallel get a warning") {
+        for (const std::string each : {"{.}", "{/}", "{//}", "{/.}", "{#}", "{%}"}) {
+            const auto warnings = parse({"q", "cp", "{}", each + ".bak"}).shared.warnings;
+            REQUIRE(warnings.size() == 1);
+            CHECK(warnings.front().starts_with("GNU parallel's " + each + " is not replaced"));
+            CHECK(parse({"--fields", "q", "touch", each}).shared.warnings.size() == 1);
+            CHECK(parse({"q", "--shell", "touch " + each}).shared.warnings.size() == 1);
+            CHECK(parse({"-I", each, "q", "touch", each}).shared.warnings.empty());
+            CHECK(parse({"-I", "", "q", "touch", each}).shared.warnings.empty());
+        }
+        CHECK(parse({"q", "--shell", "echo ${#} {{.}}"}).shared.warnings.empty());
+    }
+
     TEST_CASE("a rate is a count and a time") {
         const auto rate = [](const char* text) { return parse({"--rate", text, "q"}).rate; };
         CHECK(rate("30/m").interval == std::chrono::seconds{2});
+        CHECK(rate("30/min").interval == std::chrono::seconds{2});
+        CHECK(rate("1/5sec").interval == std::chrono::seconds{5});
+        CHECK(rate("60/hour").interval == std::chrono::minutes{1});
+        CHECK(rate("1/2minutes").interval == std::chrono::minutes{2});
         CHECK(rate("1/5s").burst == 1);
         CHECK(rate("3").interval.count() == 333'333'334);
         CHECK(rate("500/s").burst == 50);
-        for (const char* each : {"0/s", "1/", "/s", "1/0", "0.5/s", "1/w"})
+        for (const char* each : {"0/s", "1/", "/s", "1/0", "0.5/s", "1/w", "1/month"})
             CHECK(complaint({"--rate", each, "q"}).starts_with("--rate: '"));
         CHECK(complaint({"--burst", "2", "q"}) == "--burst needs a --rate");
     }

@@ -22,10 +22,20 @@ struct typed_rate {
     }
 };
 
-/// `10/s`, `100/5m`, or so many a second. Returns what is wrong with it, or "".
+/// `5min` gives `5m`, and `hour` gives `h`.
+inline std::string shorten_unit(const std::string& time) {
+    const std::size_t start = time.find_last_of("0123456789") + 1;
+    const std::string unit = time.substr(start);
+    for (const std::string word : {"sec", "second", "min", "minute", "hr", "hour", "day"})
+        if (unit == word || unit == word + "s")
+            return time.substr(0, start + 1);
+    return time;
+}
+
+/// `10/s`, `100/5min`, or so many a second. Returns what is wrong with it, or "".
 inline std::string read_rate(const std::string& text, typed_rate& out) {
     const std::size_t slash = text.find('/');
-    std::string time = slash == std::string::npos ? "s" : text.substr(slash + 1);
+    std::string time = slash == std::string::npos ? "s" : shorten_unit(text.substr(slash + 1));
     if (!time.empty() && time.find_first_of("0123456789") != 0)
         time.insert(time.begin(), '1');
     if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
 namespace taskwire::tools::worker {
 
@@ -63,6 +64,34 @@ std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
     std::string fault = parse_positive_duration(text, out.unavailable);
     out.full = out.unavailable;
     return fault;
+}
+
+/// `${#}` belongs to the shell, and `{{.}}` to a Go template.
+bool has_placeholder(std::string_view argument, std::string_view placeholder) {
+    for (std::size_t at = argument.find(placeholder); at != std::string_view::npos;
+         at = argument.find(placeholder, at + 1))
+        if (at == 0 || (argument[at - 1] != '$' && argument[at - 1] != '{'))
+            return true;
+    return false;
+}
+
+void warn_of_parallel_placeholders(worker_options& options) {
+    static constexpr std::pair<std::string_view, std::string_view> equivalents[] = {
+        {"{.}", R"("${1%.*}" in sh -c 'LINE' sh {})"},
+        {"{/}", R"("${1##*/}" in sh -c 'LINE' sh {})"},
+        {"{//}", R"-("$(dirname "$1")" in sh -c 'LINE' sh {})-"},
+        {"{/.}", R"-("$(basename "${1%.*}")" in sh -c 'LINE' sh {})-"},
+        {"{#}", "{id}, or $TASK_ID in a shell line"},
+        {"{%}", "{slot}, or $TASK_SLOT in a shell line"}};
+    for (const auto& [theirs, ours] : equivalents) {
+        const auto uses_it = [placeholder = theirs](const std::string& argument) {
+            return has_placeholder(argument, placeholder);
+        };
+        if (theirs != options.body_placeholder && std::ranges::any_of(options.command, uses_it))
+            options.shared.warnings.push_back(fmt::format(
+                "GNU parallel's {} is not replaced, so every task gets it as it is; use {}", theirs,
+                ours));
+    }
 }
 
 /// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
@@ -123,6 +152,8 @@ std::string injection_warning(const worker_options& options) {
 void check_result_options(const command_line& line, worker_options& options) {
     if (!options.reads_fields && options.runner() != runner_kind::stay_open)
         warn_of_unread_fields(options);
+    if (!options.body_placeholder.empty() || !line.given.contains("--replace"))
+        warn_of_parallel_placeholders(options);
     const bool chains = !options.next_queue.empty();
     if (!chains)
         warn_of_misplaced_option(options, "--then");
