@@ -80,3 +80,14 @@ TEST_CASE("output that waits for its turn is written before its command is done"
     with.run_for(milliseconds{10});
     CHECK(is_written);
 }
+
+TEST_CASE("a tagged line keeps its tag when a carriage return redraws it") {
+    const std::string_view text = "1%\r2%\r\n\ndone\r\r\n3%\r";
+    for (std::size_t cut = 0; cut <= text.size(); ++cut) {
+        worker::output_shape shape(worker::output_mode::tag, "id | ");
+        std::string printed(shape.take(text.substr(0, cut)));
+        printed += shape.take(text.substr(cut));
+        printed += shape.end();
+        CHECK(printed == "id | 1%\rid | 2%\r\nid | \nid | done\r\r\nid | 3%\r\n");
+    }
+}

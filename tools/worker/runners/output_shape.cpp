@@ -20,11 +20,14 @@ std::string_view output_shape::take(std::string_view bytes) {
     if (mode_ != output_mode::tag && mode_ != output_mode::group)
         return mode_ == output_mode::discard ? "" : bytes;
     while (!tag_.empty() && !bytes.empty()) {
-        const auto line = bytes.substr(0, std::min(bytes.find('\n'), bytes.size()) + 1);
-        if (!std::exchange(is_in_line_, !line.ends_with('\n')))
+        const auto part = bytes.substr(0, std::min(bytes.find_first_of("\r\n"), bytes.size()) + 1);
+        // Text after a carriage return overwrites the tag on a terminal.
+        const bool redraws = last_byte_ == '\r' && part != "\r" && part != "\n";
+        if (last_byte_ == '\n' || redraws)
             held_ += tag_;
-        held_ += line;
-        bytes.remove_prefix(line.size());
+        held_ += part;
+        last_byte_ = part.back();
+        bytes.remove_prefix(part.size());
     }
     held_ += bytes;
     result_.clear();
@@ -34,7 +37,7 @@ std::string_view output_shape::take(std::string_view bytes) {
 }
 
 std::string_view output_shape::end() {
-    if (is_in_line_)
+    if (last_byte_ != '\n')
         held_ += '\n';
     return held_;
 }

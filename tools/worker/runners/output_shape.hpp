@@ -34,7 +34,7 @@ class output_shape {
     std::size_t held_max_;
     std::string held_;
     std::string result_;
-    bool is_in_line_ = false;
+    char last_byte_ = '\n'; // of tagged output
 };
 
 } // namespace taskwire::tools::worker
