@@ -301,6 +301,19 @@ class Refusals(WorkerCase):
                 self.assertIn("task m-1 has ended; its queue was deleted while it ran", err)
                 self.assertIn("1 ok, 0 failed, 0 returned", err)
 
+    def test_a_queue_that_is_deleted_and_created_again_under_it(self):
+        gate = Gate(self.folder.name)
+        self.addCleanup(gate.close)
+        self.given(b"task", message_id="m-1")
+        process = self.start(self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        process.send_signal(signal.SIGSTOP)
+        self.channel.queue_delete(self.queue)
+        self.given()
+        process.send_signal(signal.SIGCONT)
+        self.assertRegex(self.hear(process, "task m-1"), "terminating it, .* deleted and created again")
+        self.assertIn(b"publish the task again", process.stderr.readline())
+
     def test_with_must_exist_a_restart_is_no_remedy_for_a_deleted_queue(self):
         gate = Gate(self.folder.name)
         self.addCleanup(gate.close)

@@ -108,6 +108,13 @@ class Passwords(SecretCase):
             self.check_all(number)
         self.finish_all()
 
+    def test_a_new_user_name_is_reported_with_the_user_that_open_connections_keep(self):
+        self.launch_worker()
+        (self.home / "new").write_text(self.proxy.url)
+        (self.home / "new").replace(self.home / "url")
+        self.until_logged(f"keep the old user '{self.queue}'; restart")
+        self.check_worker()
+
     def test_a_file_that_is_ahead_of_the_broker_or_broken_does_no_harm(self):
         self.launch_worker()
         (self.home / "url").write_text("amqp://user:half-written")

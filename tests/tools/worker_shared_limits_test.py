@@ -253,6 +253,14 @@ class SharedLimits(AdminCase):
         self.assertIn(starts, self.hear(worker, "message-ttl"))
         self.until_count(1, starts)
 
+    def test_a_quota_that_is_used_up_is_reported_without_the_purge_that_resets_it(self):
+        quota = ("--shared-rate", "2/d", "--shared-burst", "2", self.queue, "true")
+        self.tasks(3)
+        self.work("--max-tasks", "2", *quota)
+        said = self.hear(self.start(*quota), "is reached")
+        self.assertIn("up to 1d00h", said)
+        self.assertNotIn("purge", said)
+
     def test_the_permissions_of_a_shared_limit(self):
         limits = ("--shared-jobs", "1", "--shared-rate", "1/h", self.queue)
         self.tasks(3)

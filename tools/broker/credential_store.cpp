@@ -86,9 +86,14 @@ bool credential_store::start_trial(time_point now) {
 void credential_store::on_accepted(const proto::credentials& used) {
     if (!candidate_ || !are_equal(used, *candidate_))
         return;
-    accepted_ = used;
+    const std::string old_user = std::exchange(accepted_, used).user;
     candidate_.reset();
-    log_.info(fmt::format("using the new credentials in {}", path_));
+    if (accepted_.user == old_user)
+        return log_.info(fmt::format("using the new credentials in {}", path_));
+    log_.warning(
+        fmt::format("using the new credentials in {} for new connections, but open ones "
+                    "keep the old user '{}'; restart this process before you delete that user",
+                    path_, old_user));
 }
 
 bool credential_store::on_refused(const proto::credentials& used, const error& refusal) {

@@ -59,8 +59,11 @@ void worker::on_taken_back(std::size_t queue, const error& why, const std::strin
     if (why.code() == errc::consumer_cancelled) {
         if (task_id.empty())
             return say_.detail("the broker has cancelled the consumer; consuming again");
-        what = {"the broker took it back before it was done",
-                "if it ran too long, set --ack-deadline to the broker's consumer_timeout"};
+        what = {fmt::format("terminating it, because the broker took it back, or queue '{}' was "
+                            "deleted and created again",
+                            queues_[queue].name),
+                "if the queue was deleted, publish the task again; if the task ran too long, set "
+                "--ack-deadline to the broker's consumer_timeout"};
     }
     on_event({.kind = scheduling::event_kind::taken_back,
               .task_id = task_id,

@@ -88,9 +88,10 @@ void shared_limit::on_scheduled() {
     const std::string& name = context_.options.limit_name;
     std::string text =
         fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(), name);
-    if (pool_.limit().records_starts() && pool_.occupied_until() < clock::now())
-        text += fmt::format("; if you have just raised the rate, purge '{}'",
-                            plan_limit_queues(name, true).starts.name());
+    if (pool_.limit().records_starts())
+        text += fmt::format(
+            " until an earlier start expires, which takes up to {} unless the rate was slower then",
+            format_duration(std::chrono::floor<std::chrono::milliseconds>(pool_.limit().period)));
     context_.log.info(text);
 }
 
