@@ -159,6 +159,20 @@ class Client(ApiCase):
 
         self.ask(self.serve(respond) + "/mq/")
 
+    def test_a_proxy_that_decodes_the_vhost(self):
+        self.declare()
+        self.http("PUT", "vhosts/other")
+        self.addCleanup(self.http, "DELETE", "vhosts/other")
+        for kind, path, body in (("policies", "p", {"pattern": "x", "definition": {"max-length": 1}}),
+                                 ("operator-policies", "p", {"pattern": "x", "definition": {"max-length": 1}}),
+                                 ("vhost-limits", "max-queues", {"value": 9}),
+                                 ("queues", self.queue, {"durable": True})):
+            with self.subTest(kind):
+                url = self.serve(lambda target: (OK, self.forward(target.replace(f"/{kind}/%2F", f"/{kind}/"))))
+                self.ask(url)
+                self.http("PUT", f"{kind}/other/{path}", body)
+                self.assertIn("answered for vhost 'other'", self.ask(url, expect=78))
+
     def test_bad_responses(self):
         self.declare()
         deep = b'{"filtered_count":1,"items":[{"name":"q","arguments":{"a":%s}}]}' % (b"[" * 10**5 + b"]" * 10**5)

@@ -78,6 +78,20 @@ bool is_deeper_than(const json& value, int depth) {
             }));
 }
 
+/// A proxy that decodes the path turns /api/policies/%2F into the list of all vhosts. That list
+/// could also lack our vhost, so it is refused and not filtered.
+void check_vhosts(const api_address& address, const json& document) {
+    const std::string& ours = address.connection.protocol.virtual_host;
+    for (const json& entry : document.contains("items") ? document.at("items") : document)
+        if (entry.contains("vhost") && entry.at("vhost") != ours)
+            throw error_at(address,
+                           fmt::format("a request for vhost '{}' was answered for vhost '{}'", ours,
+                                       entry.at("vhost").get<std::string>()),
+                           "a proxy must pass %2F in the path unchanged; in nginx, give proxy_pass "
+                           "no path, and set the broker's management.path_prefix instead",
+                           exit_code::configuration);
+}
+
 /// Passes the JSON of a successful response to `read`, which may take its shape for granted.
 template <class Read>
 auto decode(const api_address& address, const http_response& response, Read read) {
@@ -91,6 +105,7 @@ auto decode(const api_address& address, const http_response& response, Read read
         const json document = json::parse(response.body);
         if (is_deeper_than(document, 200))
             throw foreign();
+        check_vhosts(address, document);
         return read(document);
     } catch (const json::exception&) {
         throw foreign();
@@ -163,12 +178,13 @@ api::api(connection_pool& pool, api_address address)
       vhost_(percent_encoded(address_.connection.protocol.virtual_host)) {}
 
 asio::awaitable<std::vector<queue_info>> api::queues(std::string prefix) {
-    return list("queues/" + vhost_ + "?disable_stats=true&columns=name,type,arguments,exclusive",
+    return list("queues/" + vhost_ +
+                    "?disable_stats=true&columns=vhost,name,type,arguments,exclusive",
                 std::move(prefix));
 }
 
 asio::awaitable<std::vector<std::string>> api::exchanges(std::string prefix) {
-    const std::string path = "exchanges/" + vhost_ + "?disable_stats=true&columns=name";
+    const std::string path = "exchanges/" + vhost_ + "?disable_stats=true&columns=vhost,name";
     const std::vector<queue_info> items = co_await list(path, prefix);
     std::vector<std::string> names(items.size());
     std::ranges::transform(items, names.begin(), &queue_info::name);
