@@ -67,6 +67,35 @@ TEST_SUITE("lifecycle") {
         CHECK(at.signal() == std::vector{said::die});
     }
 
+    TEST_CASE("a stop during an outage reports a finished task that is not acknowledged") {
+        running_worker worker;
+        const auto task = worker.deliver("a");
+        int expected = 0;
+        SUBCASE("it has ended during the outage") {
+            worker.tasks.on_disconnected(worker.now);
+            worker.end(task).now += 1h;
+            expected = 75;
+        }
+        SUBCASE("its acknowledgement could not be sent") {
+            worker.end(task).tasks.on_ack_sent(task, false, false, worker.now);
+            worker.tasks.on_disconnected(worker.now);
+            expected = 75;
+        }
+        SUBCASE("it was acknowledged before") {
+            worker.end(task).tasks.on_ack_sent(task, true, true, worker.now);
+            worker.tasks.on_disconnected(worker.now);
+        }
+        SUBCASE("it belongs to an earlier outage") {
+            worker.tasks.on_disconnected(worker.now);
+            worker.end(task).tasks.on_connected(false, worker.now);
+            worker.tasks.on_disconnected(worker.now);
+        }
+        worker.signal();
+        for (const task_event& each : worker.all<task_event>())
+            worker.life.on_event(each);
+        CHECK(worker.life.exit_status() == expected);
+    }
+
     TEST_CASE("gives up its start when its time is over, and says that work is left") {
         fixture at;
         lifecycle life(at.tasks, {.time_max = 1s}, at.now);

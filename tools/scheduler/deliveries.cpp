@@ -23,6 +23,7 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
     poller_.on_delivery(from, now);
     const std::optional<std::size_t> credit =
         from.consumer ? consumers_.on_delivery(*from.consumer) : unlimited;
+    unacknowledged_.clear();
     history_.on_delivery(from, credit.value_or(0));
     const delay_left& left = added.facts.delay;
     if (!credit) { // the broker has ignored the prefetch

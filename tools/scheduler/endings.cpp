@@ -274,8 +274,10 @@ void scheduler::settle(const claim& by, bool requeues, std::optional<awaited_ack
 /// The task is done, but will be delivered again. Returns true if the worker will recognize it.
 bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
     const bool is_known = which.identity.is_certain() && !drain_.is_on;
-    if (is_known)
+    if (is_known) {
         history_.finished().add(which.identity, now_, may_be_settled);
+        unacknowledged_.push_back(which);
+    }
     emit(which, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
     return is_known;
 }

@@ -162,6 +162,12 @@ void scheduler::begin_drain(bool runs_held_tasks) {
     if (std::exchange(drain_.is_on, true))
         return;
     actions_.push(action::drain{});
+    if (!is_connected_) { // a worker that drains does not await their redelivery
+        for (const task_name& each : std::exchange(unacknowledged_, {})) {
+            emit(each, {.kind = event_kind::runs_again});
+            emit(each, {.kind = event_kind::ack_lost});
+        }
+    }
     for (const delivery_number each : find(&task::is<state::postponing>))
         outbox_.shorten(each, {now_, now_ + stop_grace});
 }

@@ -177,6 +177,7 @@ void scheduler::on_connected(bool has_unlimited_timeout, time_point now) {
     for (queue_state& each : queues_)
         each.search.start(now);
     is_connected_ = true;
+    unacknowledged_.clear();
     history_.finished().on_reconnected(now);
     poller_.on_connected(has_unlimited_timeout, now);
     update();

@@ -292,6 +292,8 @@ class scheduler {
     leases leases_;
     ack_queue acks_;
     task_history history_;
+    /// Finished tasks that await their redelivery, until the broker is heard from again.
+    std::vector<task_name> unacknowledged_;
 
     std::map<delivery_number, task> tasks_;
     delivery_number last_number_ = 0;
