@@ -2,6 +2,7 @@
 
 Usage: monitoring_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
+import collections
 import json
 import math
 import pathlib
@@ -109,11 +110,21 @@ class Counts(ScrapedCase):
         self.start_worker()
         self.until_counts(waiting=0, failed=1)
 
-    def test_only_queues_that_exist_are_asked_about(self):
+    def test_a_new_worker_counts_earlier_retries_and_delays_on_any_queue(self):
+        self.given(b"1", b"1", b"65")
+        self.work("--max-tasks", "3", "--retry", "1h", self.queue, "--shell", "exit $(cat)", expect=1)
+        subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--delay", "20m", self.queue, "0"],
+                       check=True)
+        self.addCleanup(self.channel.queue_delete, self.rung(600_000))
+        self.start_worker()
+        self.until_counts(waiting=3, failed=1)
+
+    def test_a_missing_queue_is_asked_about_once(self):
         self.declare()
         self.start_worker()
-        self.until_counts(waiting=0)
         self.assertEqual(self.missing_queue_errors(), [])
+        self.until_counts(waiting=0)
+        self.assertEqual(set(collections.Counter(self.missing_queue_errors()).values()), {1})
         self.publish(b"1", b"1", b"65")
         self.until_counts(waiting=2, failed=1)
         earlier_count = len(self.missing_queue_errors())
@@ -123,6 +134,7 @@ class Counts(ScrapedCase):
         self.publish(b"1")
         self.until_counts(waiting=1)  # so there has been another count
         self.assertEqual(self.missing_queue_errors()[earlier_count:].count(self.failed), 1)
+        self.assertEqual(self.missing_queue_errors().count(self.rung(10_000)), 1)
         self.assertEqual(get(self.worker_address, "/ready"), "ok\n")
 
 

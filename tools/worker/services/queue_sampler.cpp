@@ -1,5 +1,6 @@
 #include <worker/services/queue_sampler.hpp>
 
+#include <broker/related_queues.hpp>
 #include <console/redrawn_line.hpp>
 
 #include <algorithm>
@@ -16,7 +17,8 @@ queue_sampler::queue_sampler(const service_context& context)
     : service(context.executor),
       context_(context),
       queues_(context.queues.size(), health::queue_health(context.options.stall_time)),
-      related_(context.queues.size()) {}
+      related_(context.queues.size()),
+      presumed_(context.queues.size()) {}
 
 asio::awaitable<void> queue_sampler::run() {
     co_await sleep_for(redrawn_line::interval); // a short run asks nothing
@@ -53,35 +55,52 @@ asio::awaitable<void> queue_sampler::sample_related() {
     work_queue& queue = context_.queues[static_cast<std::size_t>(next - related_.begin())];
     related_counts found{.due_at = clock::now() + related_count_interval};
     if (ready(queue.number)) {
-        found.waiting = co_await count_waiting(queue.retries);
+        found.waiting = co_await count_waiting(queue);
         found.failed = co_await count_failed(queue);
     }
     *next = found;
 }
 
-asio::awaitable<std::optional<std::uint64_t>> queue_sampler::count_waiting(retry_monitor& retries) {
-    const std::vector<std::string> names = retries.known_queues();
+asio::awaitable<std::optional<std::uint64_t>> queue_sampler::count_waiting(work_queue& queue) {
+    std::optional<std::set<std::string>>& presumed = presumed_[queue.number].retry_queues;
+    try {
+        if (!presumed) {
+            const broker_version version = co_await context_.counter.version();
+            const auto usual =
+                retry_queues_of(queue.name, context_.options.retries.delays.times, version);
+            presumed.emplace(usual.begin(), usual.end());
+        }
+    } catch (const error&) { // the connection is lost
+        co_return std::nullopt;
+    }
+    const std::vector<std::string> known = queue.retries.known_queues();
+    std::set<std::string> names = *presumed;
+    names.insert(known.begin(), known.end());
     std::uint64_t sum = 0;
     for (const std::string& name : names) {
         const queue_answer answer = co_await count_related(name);
-        if (const auto* found = std::get_if<queue_counts>(&answer))
+        if (const auto* found = std::get_if<queue_counts>(&answer)) {
             sum += found->ready;
-        else if (std::holds_alternative<no_such_queue>(answer))
-            retries.forget(name);
-        else
+        } else if (std::holds_alternative<no_such_queue>(answer)) {
+            presumed->erase(name);
+            if (std::ranges::count(known, name) > 0)
+                queue.retries.forget(name);
+        } else {
             co_return std::nullopt;
+        }
     }
     co_return sum;
 }
 
 asio::awaitable<std::optional<std::uint64_t>> queue_sampler::count_failed(work_queue& queue) {
-    if (!queue.has_failed_queue)
+    bool& is_presumed = presumed_[queue.number].has_failed_queue;
+    if (!queue.has_failed_queue && !is_presumed)
         co_return std::nullopt;
     const queue_answer answer = co_await count_related(queue.failed);
     if (const auto* found = std::get_if<queue_counts>(&answer))
         co_return found->ready;
     if (std::holds_alternative<no_such_queue>(answer))
-        queue.has_failed_queue = false;
+        queue.has_failed_queue = is_presumed = false;
     co_return std::nullopt;
 }
 

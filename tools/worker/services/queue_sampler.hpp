@@ -15,8 +15,8 @@
 namespace taskwire::tools::worker {
 
 /// Reads the counts of the work queues every few seconds, for --health and the status line. From
-/// the first scrape on, it also counts their retry and failed queues, but only those that are known
-/// to exist, because the broker logs a question about a missing queue as an error.
+/// the first scrape on, it also counts their retry and failed queues. The broker logs a question
+/// about a missing queue as an error, so it is asked about again only after the worker has used it.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_sampler : public service {
@@ -41,16 +41,22 @@ class queue_sampler : public service {
         std::optional<std::uint64_t> failed = {};
         clock::time_point due_at = {};
     };
+    /// The queues that may hold tasks from before the worker started, until found missing.
+    struct presumed_queues {
+        std::optional<std::set<std::string>> retry_queues = {}; // listed at the first count
+        bool has_failed_queue = true;
+    };
 
     asio::awaitable<void> sample(const work_queue& queue);
     asio::awaitable<void> sample_related();
-    asio::awaitable<std::optional<std::uint64_t>> count_waiting(retry_monitor& retries);
+    asio::awaitable<std::optional<std::uint64_t>> count_waiting(work_queue& queue);
     asio::awaitable<std::optional<std::uint64_t>> count_failed(work_queue& queue);
     asio::awaitable<queue_answer> count_related(std::string name);
 
     const service_context& context_;
     std::vector<health::queue_health> queues_;
     std::vector<related_counts> related_;
+    std::vector<presumed_queues> presumed_;
     std::set<std::string> forbidden_queues_;
     bool is_scraped_ = false;
 };
