@@ -38,9 +38,20 @@ TEST_SUITE("failed listing") {
                                              .body_start = "to: ann"},
                                             {.id = "abc", .body_size = 1}};
         CHECK(table_of(tasks) ==
-              "ID        FAILED  TRIES  EXIT    SIZE  BODY     ERROR\n"
-              "01234567  -          12     3   2 KiB  to: ann  exit status 3: ?[2J\n"
-              "abc       -           -     -  1 byte\n");
+              "ID          FAILED  TRIES  EXIT    SIZE  BODY     ERROR\n"
+              "0123456789  -          12     3   2 KiB  to: ann  exit status 3: ?[2J\n"
+              "abc         -           -     -  1 byte\n");
+    }
+
+    TEST_CASE("an id is whole if it fits, and is otherwise marked as cut") {
+        const std::string error(90, 'e');
+        const std::string long_id = "report-" + std::string(30, 'x');
+        const std::string table =
+            table_of({{.id = "invoice-1742", .error = error}, {.id = long_id}}, 80);
+        CHECK(table.find("\ninvoice-1742  -") != std::string::npos);
+        CHECK(table.find("\nreport-x…     -") != std::string::npos);
+        CHECK(table_of({{.id = long_id}}, 80).find(long_id) != std::string::npos);
+        CHECK(table_of({{.id = long_id, .error = error}}).find(long_id) != std::string::npos);
     }
 
     TEST_CASE("a terminal's width cuts lines, but no character") {

@@ -49,6 +49,7 @@ TEST_SUITE("failed options") {
         CHECK(options.which.exit_status == 3);
         CHECK(options.which.older_than == std::chrono::hours{1});
         CHECK(parse({"mails", "rm", "--", "-x"}).ids == words{"-x"});
+        CHECK(parse({"mails", "retry", "report-x…"}).ids == words{"report-x"});
     }
 
     TEST_CASE("all tasks are meant only if that is said") {

@@ -106,6 +106,12 @@ TEST_CASE("a task's line of stderr is visible on a narrow screen, next to its wh
               .ends_with(id + "  frame 1200 of 9000, 4 min left"));
 }
 
+TEST_CASE("an id that the screen cuts is marked") {
+    top_state state{.queues = {mails(1, 0)}, .trends = {trend()}};
+    state.queues[0].workers[0].oldest_tasks = {{std::string(90, 'i'), 5s}};
+    CHECK(render_screen(state, {80, 40}, false).back().ends_with("i…"));
+}
+
 TEST_CASE("the screen fits a terminal of any size") {
     top_state state{.broker = "localhost:5672", .time = "12:00:00"};
     state.queues = {mails(1'000, 0), mails(5, 0)};

@@ -8,6 +8,7 @@
 #include <io/confirmation.hpp>
 #include <io/escalate.hpp>
 #include <task_format/format.hpp>
+#include <task_format/task_copy.hpp>
 #include <task_format/task_parser.hpp>
 #include <units/number.hpp>
 
@@ -283,6 +284,7 @@ asio::awaitable<void> inspection::retry(read_task task) {
 void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
     if (outcome.confirmed()) {
         ++result_.done;
+        result_.revived += failure_of(task.message).error == cancelled_error ? 1 : 0;
         // If its channel has closed meanwhile, the task stays in the failed queue as well.
         return pass_.reader().acknowledge(task.where, [](settle_result) {});
     }

@@ -34,19 +34,23 @@ constexpr std::size_t gap = 2; // between columns
 using row = std::array<std::string, column_count>;
 
 /// Our UUIDs start with the time, so they are shown by their random tag, which every command takes.
-std::string short_id_of(std::string_view id, std::size_t size) {
+/// Any other id is cut to `size` if it exceeds `room`.
+std::string short_id_of(std::string_view id, std::size_t size, std::size_t room) {
     if (time_of_uuid_v7(id))
         return output_tag_of(id);
     while (shortened(id, size).size() < std::min(size, id.size()))
         ++size; // half a character could not be pasted
-    return printable(id.substr(0, size));
+    if (id.size() <= std::max(room, size + 1))
+        return printable(id);
+    return printable(id.substr(0, size)).append(cut_mark);
 }
 
-row cells_of(const failed_task& task, std::size_t id_size) {
+/// The cell of the id is empty, because the other columns decide its width.
+row cells_of(const failed_task& task) {
     const auto local = [](std::uint64_t since_1970_s) {
         return fmt::format("{:%F %T}", fmt::localtime(static_cast<std::time_t>(since_1970_s)));
     };
-    return {short_id_of(task.id, id_size),
+    return {"",
             task.failed_at_s != 0 ? local(task.failed_at_s) : "-",
             task.attempts ? std::to_string(*task.attempts) : "-",
             task.exit_status ? std::to_string(*task.exit_status) : "-",
@@ -101,7 +105,18 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
     };
     widen(headings);
     for (const failed_task& each : tasks)
-        widen(cells_of(each, id_size));
+        widen(cells_of(each));
+    // An id gets what the other columns leave, but at least a quarter of the line.
+    const std::size_t others =
+        std::accumulate(widths.begin() + 1, widths.end(), gap * error_column);
+    const std::size_t id_room =
+        width_max == 0 ? std::string::npos
+                       : std::max(width_max / 4, width_max - std::min(others, width_max));
+    for (const failed_task& each : tasks) {
+        const std::string id = short_id_of(each.id, id_size, id_room);
+        widths[0] =
+            std::max(widths[0], id.size() - (id.ends_with(cut_mark) ? cut_mark.size() - 1 : 0));
+    }
     std::size_t room = std::string::npos; // for the body and the error
     if (width_max != 0) {
         const std::size_t used =
@@ -129,7 +144,9 @@ bool render_table(const std::deque<failed_task>& tasks, std::size_t width_max, c
         return to(line + "\n");
     };
     return write(headings) && std::all_of(tasks.begin(), tasks.end(), [&](const failed_task& each) {
-               return write(cells_of(each, id_size));
+               row cells = cells_of(each);
+               cells[0] = short_id_of(each.id, id_size, id_room);
+               return write(std::move(cells));
            });
 }
 

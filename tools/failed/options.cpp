@@ -98,6 +98,9 @@ void take_operands(std::vector<std::string> words, selection_options selected,
     out.ids.clear();
     if (selected.id_file.empty()) // a file has whole ids, which must not match as prefixes
         out.ids.swap(selected.ids);
+    for (std::string& each : out.ids)
+        if (each.ends_with(cut_mark) && each != cut_mark)
+            each.resize(each.size() - cut_mark.size());
     out.tasks = make_selection(selected);
     if (out.what == action::show && out.ids.size() != 1)
         throw usage_error("show takes one ID");

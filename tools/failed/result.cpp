@@ -86,6 +86,7 @@ std::string render_summary(const inspection_result& result, const failed_options
         if (count > 0)
             line += fmt::format(", {} {}", count, what);
     };
+    add(result.revived, "of which had been cancelled");
     add(result.not_done, "left");
     if (result.ended_by != 0)
         add(result.present - std::min(result.present, result.checked + result.held_elsewhere),

@@ -23,6 +23,7 @@ struct inspection_result {
     std::uint64_t checked = 0;        // tasks that were compared with the conditions and names
     std::uint64_t matched = 0;        // tasks that fit the conditions and a name, if any
     std::uint64_t done = 0;           // retried or deleted
+    std::uint64_t revived = 0;        // of those retried, tasks that had been cancelled
     std::uint64_t not_done = 0;       // stay in the failed queue
     std::uint64_t present = 0;        // tasks that were in the failed queue
     std::uint64_t held_elsewhere = 0; // of these, taken by another reader

@@ -77,6 +77,9 @@ class id_finder {
     std::vector<std::size_t> sizes_;                           // of the names, each once
 };
 
+/// Follows an id that is shown cut. It may be pasted with that id.
+inline constexpr std::string_view cut_mark = "…";
+
 /// The length at which the beginnings of all these ids differ, for a list that people read. It is
 /// at least 8; equal ids do not count.
 std::size_t distinct_size(std::vector<std::string_view> ids);

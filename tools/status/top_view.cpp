@@ -138,6 +138,19 @@ std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     return fit_queue_rows(std::move(sorted), room.width);
 }
 
+/// Or the start of a task's id would pass for the whole id.
+std::vector<std::string> mark_cuts(std::vector<std::string> lines, std::size_t width) {
+    for (std::string& each : lines) {
+        const std::size_t size = each.size();
+        cut_to_width(each, width);
+        if (each.size() < size && width > 0) {
+            cut_to_width(each, width - 1);
+            each += "…";
+        }
+    }
+    return lines;
+}
+
 /// On a narrow screen, lines of stderr take the place of the worker and then of the queue.
 std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std::size_t width) {
     constexpr std::size_t stderr_width_min = 30;
@@ -160,7 +173,7 @@ std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std
         const std::size_t column = lines.front().find("STDERR");
         if (column == std::string::npos || column + stderr_width_min <= width ||
             alignments == "><<")
-            return lines;
+            return mark_cuts(std::move(lines), width);
         for (text_row& row : rows)
             row.erase(row.end() - 3);
     }
