@@ -4,6 +4,7 @@ import os
 import subprocess
 
 import worker_support
+from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, Gate, WorkerCase, until
 
 
@@ -53,6 +54,10 @@ class AdminCase(WorkerCase):
     def set_policy(self, pattern, definition):
         self.rabbitmqctl("set_policy", self.queue, pattern, json.dumps(definition))
         self.addCleanup(self.rabbitmqctl, "clear_policy", self.queue)
+
+    def starts_a_pass(self, which, frame):
+        """For a MethodProxy. Between its count and its first read, a pass publishes to no queue to detect an alarm."""
+        return which == PUBLISH and self.queue.encode() not in frame
 
     def bodies(self, queue=None):
         return [self.take(queue)[2].decode() for _ in range(self.count(queue))]

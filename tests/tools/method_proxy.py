@@ -5,7 +5,7 @@ import struct
 import threading
 import urllib.parse
 
-from scripted_broker import ACK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK, CHANNEL_OPEN, method
+from scripted_broker import ACK, CHANNEL_CLOSE, CHANNEL_CLOSE_OK, CHANNEL_OPEN, CONSUME, method
 
 
 class MethodProxy:
@@ -20,6 +20,7 @@ class MethodProxy:
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
         self.connections = set()
         self.channels = set()
+        self.consumers = []  # the client, the broker, the channel and the request of each
         self.request_count = 0
         self.refusals = []  # the broker logs each as an error
         threading.Thread(target=self.accept, daemon=True).start()
@@ -32,6 +33,15 @@ class MethodProxy:
         for each in list(self.connections):
             with contextlib.suppress(OSError):
                 each.shutdown(socket.SHUT_RDWR)
+
+    def break_consumers(self, name):
+        """Makes the broker close the open channels that have consumed from `name`, and returns them."""
+        broken = set()
+        for client, broker, channel, frame in self.consumers:
+            if name.encode() in frame and (client, channel) in self.channels:
+                broken.add((client, channel))
+                broker.sendall(refused_ack(channel))
+        return broken
 
     def accept(self):
         with contextlib.suppress(OSError):
@@ -61,6 +71,8 @@ class MethodProxy:
                 self.channels.add((client, channel))
             elif which in (CHANNEL_CLOSE, CHANNEL_CLOSE_OK):
                 self.channels.discard((client, channel))
+            elif which == CONSUME:
+                self.consumers.append((client, broker, channel, frame))
             if which == CHANNEL_CLOSE and channel in hanging:
                 self.has_timed_out.set()
             fault = self.fault
@@ -69,7 +81,7 @@ class MethodProxy:
                 if fault[2]:
                     hanging.add(channel)
                     continue
-                frame = method(channel, ACK, struct.pack(">QB", 1 << 40, 0))  # the broker refuses this tag
+                frame = refused_ack(channel)
             broker.sendall(frame)
 
     def pass_answers(self, broker, client):
@@ -82,6 +94,10 @@ class MethodProxy:
 
     def stop(self):
         self.listener.close()
+
+
+def refused_ack(channel):
+    return method(channel, ACK, struct.pack(">QB", 1 << 40, 0))  # the broker refuses this tag
 
 
 def frames_of(peer):

@@ -1,3 +1,5 @@
+#include "delivered.hpp"
+
 #include <task_format/task_selection.hpp>
 
 #include <doctest/doctest.h>
@@ -32,6 +34,21 @@ TEST_CASE("an id selects its task as it is printed, but never as a prefix") {
         CHECK(selection.find_id(each) != nullptr);
     for (const char* each : {"12345", "axb", "order-89abcdef"})
         CHECK(selection.find_id(each) == nullptr);
+}
+
+TEST_CASE("a task must have all headers of a selection") {
+    const task_selection selection{.headers = {{"customer", "7"}, {"kind", "mail"}}};
+    const auto matches = [&selection](std::string_view customer, std::string_view kind) {
+        table headers;
+        headers.append("customer", customer).append("other", "x");
+        if (!kind.empty())
+            headers.append("kind", kind);
+        return selection.matches(delivered(headers));
+    };
+    CHECK(matches("7", "mail"));
+    CHECK_FALSE(matches("8", "mail"));
+    CHECK_FALSE(matches("7", "invoice"));
+    CHECK_FALSE(matches("7", ""));
 }
 
 TEST_CASE("a selection reaches a worker unchanged, or not at all") {

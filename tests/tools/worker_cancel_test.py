@@ -12,11 +12,14 @@ import signal
 import socket
 import subprocess
 import time
+import uuid
 
 import pika
 
 import worker_support
 from admin_support import AdminCase
+from method_proxy import MethodProxy
+from scripted_broker import PUBLISH
 from worker_support import PATIENCE_S, until
 
 WITHIN = ("--within", "10s")  # for a loaded machine
@@ -102,6 +105,64 @@ class InQueues(CancelCase):
         self.addCleanup(self.channel.queue_delete, full)
         self.assertIn("did not accept", self.cancel("b", "--failed-queue", full, expect=75))
         self.assertEqual(self.bodies(), ["a", "b", "c"])
+
+    def test_a_full_queue_is_named_as_the_obstacle(self):
+        self.produce("--queue-type", "classic", *map(str, range(300)))
+        self.set_policy(f"^{self.queue}$", {"max-length": 100, "overflow": "reject-publish"})
+        self.assertRegex(self.cancel("--match", "^299", "-y", expect=75), "is full.*\n.*raise its max-length")
+        self.until_count(300)
+
+    def test_it_reports_tasks_that_the_broker_has_taken_back(self):
+        address = f"{self.queue}.reply.{uuid.uuid4()}"
+        self.put("a", options=("--reply-to", address))
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+
+        def close_the_reader(which, frame):
+            if which == PUBLISH and address.encode() in frame:  # the last step before the acknowledgement
+                broken = proxy.break_consumers(self.queue)
+                until(lambda: not broken & proxy.channels, "the end of the channel")
+            return False
+
+        proxy.refuses = close_the_reader
+        self.broker = proxy.url
+        self.assertIn("has taken cancelled tasks back", self.cancel("a", expect=75))
+        self.until_count(1)
+
+    def test_it_searches_again_if_an_unknown_reader_has_held_tasks(self):
+        self.put("a", "b", "c", "d", options=("--queue-type", "classic"))
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        held = []
+
+        def hold_a_task_during_the_first_search(which, frame):
+            if self.starts_a_pass(which, frame) and held:
+                self.channel.basic_nack(held.pop())
+                self.until_count(4)
+            elif self.starts_a_pass(which, frame):
+                held.append(self.channel.basic_get(self.queue)[0].delivery_tag)
+            return False
+
+        proxy.refuses = hold_a_task_during_the_first_search
+        self.broker = proxy.url
+        self.assertIn("cancelled 1 task", self.cancel("a"))
+
+    def test_it_reports_tasks_that_were_chained_from_an_id(self):
+        self.put("a.1", "a.2.10", "a.x", "a.", "ab.1", "b.1", "b")
+        err = self.cancel("-v", "a", "b.1", expect=1)
+        self.assertIn("2 tasks that --then", err)
+        self.assertEqual(re.findall(r"not cancelled: (\S+) in", err), ["a.1", "a.2.10"])
+        self.assert_cancelled("b.1")
+
+    def test_retry_all_counts_the_cancelled_tasks_and_the_manual_leaves_them(self):
+        self.put("a", "b", "c")
+        self.cancel("a")
+        self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
+        others = "".join(f"{name}\n" for name, error in self.failures() if error != "cancelled")
+        self.assertEqual(self.taskwire("failed", self.queue, "retry", "--id-file", "-", input=others)[1], "2 retried\n")
+        self.work("--exit-when-empty", "--retry", "none", self.queue, "false", expect=1)
+        self.assertEqual(self.taskwire("failed", self.queue, "retry", "all")[1],
+                         "3 retried, 1 of which had been cancelled\n")
 
     def test_a_queue_of_another_application_stays_foreign(self):
         self.channel.queue_declare(self.queue, durable=True, arguments={"x-queue-type": "classic"})

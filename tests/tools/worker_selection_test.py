@@ -65,6 +65,23 @@ class PeekOrder(SelectionCase):
         self.until_count(10_001)
         self.assertRegex(self.taskwire("peek", self.queue)[1], "10 moved to the end .* more than 10.000")
 
+    def test_tasks_with_a_ttl_or_large_bodies_are_not_all_copied(self):
+        self.channel.confirm_delivery()
+        for body, properties, reason in ((b"b", {"expiration": "600000"}, "their TTL"), (bytes(1 << 20), {}, "64 MiB")):
+            self.produce("--queue-type", "classic", "a")
+            self.publish(body, **properties)
+            self.produce(*numbers(130))
+            self.assertRegex(self.taskwire("peek", "-n", "2", self.queue)[1], f"2 moved .* --quick, .*{reason}")
+            self.assertEqual(self.bodies()[:131], numbers(130) + ["a"])
+
+    def test_the_ttl_of_a_queue_counts_too(self):
+        self.produce()
+        self.channel.queue_delete(self.queue)
+        self.channel.queue_declare(self.queue, durable=True, arguments={"x-message-ttl": 600_000})
+        self.produce(*"abc")
+        self.assertIn("their TTL", self.taskwire("peek", "--copy", "-n", "1", self.queue)[1])
+        self.assertEqual(self.bodies(), list("bca"))
+
     def test_an_interrupted_pass_shows_its_tasks(self):
         self.produce("--queue-type", "classic", *numbers(9_000))
         peek = subprocess.Popen(self.program("peek", "--json", "-n", "1", self.queue), stdout=subprocess.PIPE)
@@ -121,6 +138,39 @@ class Selection(SelectionCase):
             self.move(*options, **ids)
             self.assertEqual(self.bodies(self.target), list(expected))
             self.assertEqual(self.bodies(), [each for each in numbers(6) if each not in expected])
+
+    def beside(self, intruder, *command, expect):
+        """Calls `intruder` when `command` has counted the tasks, and has read none. Returns its stderr."""
+        proxy = MethodProxy(self.broker)
+        self.addCleanup(proxy.stop)
+        intruders = [intruder]
+
+        def intrude(which, frame):
+            if self.starts_a_pass(which, frame) and intruders:
+                intruders.pop()()
+            return False
+
+        proxy.refuses = intrude
+        arguments = [proxy.url if each == self.broker else each for each in self.program(*command)]
+        done = subprocess.run(arguments, capture_output=True, text=True, timeout=worker_support.PATIENCE_S)
+        self.assertEqual((done.returncode, intruders), (expect, []), done.stderr)
+        return done.stderr
+
+    def test_a_search_reports_another_pass_but_not_an_earlier_one_or_a_worker(self):
+        def search():
+            self.peek("--match", "nothing")
+
+        def work():
+            self.work("--max-tasks", "2", self.queue, "true")
+
+        self.produce("--queue-type", "classic", *numbers(30))
+        self.channel.confirm_delivery()
+        for command in (["peek", self.queue], ["move", "--create", self.queue, self.target],
+                        ["cancel", "-y", self.queue]):
+            self.assertIn("another command", self.beside(search, *command, "--match", "x", expect=75))
+            self.assertNotIn("another command", self.beside(work, *command, "--match", "x", expect=0))
+            self.publish(b"wanted", message_id="wanted")
+            self.beside(search, *command, "--id", "wanted", expect=0)
 
     def test_the_limit_counts_selected_tasks_and_the_others_keep_their_order(self):
         self.produce(*numbers(300))

@@ -24,6 +24,19 @@ namespace taskwire::tools::admin {
 
 namespace {
 
+/// True if `id` is a selected id followed by `.N`, which each --then appends.
+bool is_chained_from(const task_selection& selection, std::string_view id) {
+    while (selection.find_id(id) == nullptr) {
+        const std::size_t dot = id.find_last_not_of("0123456789");
+        if (dot == std::string_view::npos || id[dot] != '.' || dot + 1 == id.size())
+            return false;
+        id = id.substr(0, dot);
+        if (selection.find_id(id) != nullptr)
+            return true;
+    }
+    return false;
+}
+
 /// Follows the way that tasks take, so that none escapes: first the workers, which from then on
 /// cancel what they receive, then the retry queues, and last the work queue.
 /// *Lifetimes*: what it gets by reference is borrowed.
@@ -65,7 +78,8 @@ class canceller {
         });
         asio::co_spawn(session_.executor(), workers_.keep_alive(), escalate);
         int exit_status = co_await search_everywhere();
-        if (exit_status == 0 && signal_ == 0 && workers_.has_lost_worker() && !options_.is_dry_run)
+        const bool may_be_back = workers_.has_lost_worker() || has_met_unknown_reader_;
+        if (exit_status == 0 && signal_ == 0 && may_be_back && !options_.is_dry_run)
             exit_status = co_await search_everywhere();
         co_return report(exit_status);
     }
@@ -95,6 +109,7 @@ class canceller {
             co_return session_.report_problems(found);
         session_.report_unchecked(found);
         learn_from(state);
+        chained_count_ = 0;
         int exit_status = 0;
         for (const auto& [name, count] : state.retry_queues)
             if (count > 0 && is_lease_of(queue_, name))
@@ -104,6 +119,10 @@ class canceller {
                 exit_status = co_await search_queue(name);
         if (exit_status == 0)
             exit_status = co_await search_queue(queue_);
+        // It may be a pass that has made no copy yet, and gives its tasks back in a moment.
+        has_met_unknown_reader_ = exit_status == 0 && source_ == queue_ && shared_queue_.empty() &&
+                                  state.workers.empty() && other_consumer_count_ == 0 &&
+                                  (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
         if (exit_status == 0 && !state.waiting)
             exit_status = session_.fail(
                 {fmt::format("cannot search all retry queues: {}", fmt::join(state.notes, "; ")),
@@ -145,6 +164,8 @@ class canceller {
             exit_status = session_.fail(*problem_);
         if (exit_status == 0 && !check_search_is_complete(session_.log(), *pass_, name))
             exit_status = to_int(exit_code::temporary);
+        if (pass_->has_overlapped())
+            shared_queue_ = name;
         if (exit_status == 0 && name != queue_ && pass_->replaced_count() > 0) {
             const auto length = co_await pass_->reader().count_now();
             if (length > pass_->replaced_count())
@@ -189,7 +210,17 @@ class canceller {
         }
         if (is_selected)
             record(task.message);
+        else if (options_.selection.ids)
+            note_if_chained(task_id_of(task.message));
         pass_->keep(std::move(task));
+    }
+
+    /// Users can choose such ids too, so the task is not cancelled.
+    void note_if_chained(const std::string& id) {
+        if (!is_chained_from(options_.selection, id))
+            return;
+        ++chained_count_;
+        session_.log().detail(fmt::format("not cancelled: {} in {}", id, source_));
     }
 
     asio::awaitable<void> move_to_failed_queue(std::shared_ptr<browse::read_task> task) {
@@ -301,6 +332,14 @@ class canceller {
             log.important_warning("interrupted before the search was complete");
             exit_status = signal_ == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);
         }
+        if (!shared_queue_.empty() &&
+            !check_overlap(log, shared_queue_, options_.selection, search_) && exit_status == 0)
+            exit_status = to_int(exit_code::temporary);
+        if (chained_count_ > 0)
+            log.important_warning(fmt::format(
+                "not cancelled: {} that --then seems to have chained from a selected id; give "
+                "their own ids, ID.N, which -v lists",
+                status::count_of(chained_count_, "task")));
         const bool has_reached_all = workers_.has_reached_all() && other_consumer_count_ == 0;
         const std::string searched = fmt::format(
             "{} task of '{}'", has_reached_all ? "waiting or running" : "reachable", queue_);
@@ -339,8 +378,11 @@ class canceller {
     std::optional<advice> problem_;
     std::map<std::string_view, std::uint64_t> counts_; // by state
     std::string listing_;
+    std::string shared_queue_; // with another pass
+    std::uint64_t chained_count_ = 0;
     std::uint64_t other_consumer_count_ = 0;
     int signal_ = 0;
+    bool has_met_unknown_reader_ = false; // of a queue without workers
     bool has_failed_queue_ = false;
     bool do_workers_reply_ = false;
 };

@@ -116,6 +116,7 @@ class mover {
             queues = occupied_retry_queues(found.front());
         }
         const pass_planner planner = std::bind_front(&mover::adapt, this);
+        std::string shared_queue; // with another pass
         for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
             pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
             const browse::pass_plan plan = make_plan(*queue);
@@ -128,7 +129,12 @@ class mover {
             if (options_.is_search() && wants_more() &&
                 !check_search_is_complete(session_.log(), *pass_, *queue))
                 co_return to_int(exit_code::temporary);
+            if (options_.is_search() && pass_->has_overlapped())
+                shared_queue = *queue;
         }
+        if (!shared_queue.empty() && wants_more() &&
+            !check_overlap(session_.log(), shared_queue, options_.selection, search_))
+            co_return to_int(exit_code::temporary);
         co_return 0;
     }
 

@@ -25,6 +25,7 @@ namespace {
 
 constexpr std::uint64_t shown_count_max = 10'000;
 constexpr std::uint64_t ordered_count_max = 10'000; // a longer queue takes too long to copy
+constexpr std::uint64_t ordered_bytes_max = std::uint64_t{64} << 20U;
 constexpr std::size_t shown_body_size_max = 200;
 
 struct peek_options {
@@ -54,12 +55,13 @@ command_table table_of(peek_options& out) {
              "what they need, but other applications do not, so their queues are copied only with "
              "--copy.",
              "To keep the order of an idle or paused queue of up to 10,000 tasks, all its tasks "
-             "are then copied. With a selection, the whole queue is read."},
+             "are then copied, unless those shown have a TTL or suggest more than 64 MiB in all. "
+             "With a selection, the whole queue is read."},
         .common_options = {"--limit", "--match", "--json", "--copy", "--url"},
-        .statuses =
-            with_usual_statuses({{"0", "Success."},
-                                 {"1", "An id was not found."},
-                                 {"75", "The queue cannot be read now, or a signal came."}}),
+        .statuses = with_usual_statuses(
+            {{"0", "Success."},
+             {"1", "An id was not found."},
+             {"75", "The queue cannot be read now, a search is incomplete, or a signal came."}}),
         .caution =
             "The tasks shown are hidden from workers for a moment, and are then marked as\n"
             "redelivered. If a requeue could use up a limit or count as a crash, they are\n"
@@ -139,7 +141,7 @@ std::optional<advice> choose_way_back(reporter& log, bool copies, const source_q
 }
 
 /// Reads the tasks to show. A copy goes to the end of the queue, so the order stays only if all
-/// tasks are copied or none. Where that is possible, it holds the tasks until one needs a copy.
+/// tasks are copied or none. Where that is possible, it holds the tasks shown, and then decides.
 /// *Lifetimes*: what it gets by reference is borrowed.
 class peeker {
   public:
@@ -149,6 +151,7 @@ class peeker {
           options_(options),
           queue_(std::move(queue)),
           pass_(run.pool(), run.log()),
+          selection_(selection),
           search_(selection),
           is_search_(!selection.is_everything()) {}
 
@@ -178,8 +181,12 @@ class peeker {
     /// Returns the exit status.
     exit_code summarize() {
         reporter& log = session_.log();
-        const bool is_complete = !is_search_ || check_search_is_complete(log, pass_, queue_);
-        const bool has_all_ids = search_.report(log, fmt::format("ready task in '{}'", queue_));
+        const bool is_complete =
+            !is_search_ ||
+            (check_search_is_complete(log, pass_, queue_) &&
+             (!pass_.has_overlapped() || check_overlap(log, queue_, selection_, search_)));
+        const bool has_all_ids =
+            is_complete && search_.report(log, fmt::format("ready task in '{}'", queue_));
         const std::string matches =
             is_search_ ? fmt::format("{} selected among ", grouped(search_.found_count())) : "";
         log.plain(fmt::format("{} of {}{} ready tasks in {}{}", grouped(result_.count()), matches,
@@ -202,6 +209,7 @@ class peeker {
         if (is_search_) {
             plan_search(pass_, plan);
         } else if (source.is_ours && plan.keeping.copy != nullptr && !options_.is_quick) {
+            has_queue_ttl_ = source.has_ttl;
             needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
             plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
         }
@@ -230,18 +238,38 @@ class peeker {
     asio::awaitable<void> visit(browse::read_task task) {
         if (search_.check(task.message) && result_.count() < options_.count)
             result_.add(task.message, options_.is_json);
-        if (way_ == way_back::undecided && needs_copy(task.message)) {
+        held_.push_back(std::move(task));
+        if (way_ != way_back::undecided || held_.size() == options_.count)
+            co_await release_held();
+    }
+
+    /// The tasks that are held are the sample for the whole queue.
+    void decide_way_back() {
+        bool is_copy_needed = false;
+        bool has_ttl = has_queue_ttl_;
+        std::uint64_t bytes = 0;
+        for (const browse::read_task& each : held_) {
+            is_copy_needed |= needs_copy(each.message);
+            has_ttl |= each.message.properties().expiration.has_value();
+            bytes += each.message.size();
+        }
+        way_ = way_back::each_alone;
+        if (!is_copy_needed)
+            return;
+        if (has_ttl) {
+            why_reordered_ = " as with --quick, because copying the others would restart their TTL";
+        } else if (bytes / held_.size() * ready_count() > ordered_bytes_max) {
+            why_reordered_ = fmt::format(" as with --quick, because it seems to hold more than {}",
+                                         format_size(ordered_bytes_max));
+        } else {
             way_ = way_back::copy_all;
             pass_.reader().read_all_in_parts();
         }
-        held_.push_back(std::move(task));
-        if (way_ != way_back::undecided)
-            co_await release_held();
     }
 
     asio::awaitable<void> release_held() {
         if (way_ == way_back::undecided)
-            way_ = way_back::each_alone;
+            decide_way_back();
         for (browse::read_task& each : std::exchange(held_, {}))
             if (needs_copy(each.message))
                 pass_.keep(std::move(each));
@@ -254,6 +282,7 @@ class peeker {
     const peek_options& options_;
     std::string queue_;
     browse::queue_pass pass_;
+    const task_selection& selection_;
     task_search search_;
     peek_result result_;
     std::vector<browse::read_task> held_;
@@ -261,6 +290,7 @@ class peeker {
     bool (*needs_copy_)(const delivery&) = nullptr; // null: the pass decides
     way_back way_ = way_back::each_alone;
     bool is_search_;
+    bool has_queue_ttl_ = false;
 };
 
 } // namespace

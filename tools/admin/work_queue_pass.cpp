@@ -115,6 +115,7 @@ asio::awaitable<std::optional<advice>> examine_source(client on, control_channel
     const table server = co_await on.server_properties();
     const broker_version version = version_of(server);
     source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
+    source.has_ttl = found.arguments.find("x-message-ttl").has_value();
     source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
     const std::string failed = failed_queue_named_in(found.arguments, queue);
     source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);
@@ -181,11 +182,29 @@ void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
 
 bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue) {
     const browse::queue_reader& reader = pass.reader();
-    if (reader.read() + reader.held_elsewhere() >= reader.count().value_or(0))
+    if (pass.has_overlapped() ||
+        reader.read() + reader.held_elsewhere() >= reader.count().value_or(0))
         return true;
     log.important_warning(fmt::format("only the first {} of {} tasks in '{}' were searched",
                                       grouped(reader.read()), grouped(reader.count().value_or(0)),
                                       queue));
+    if (pass.was_copy_nacked())
+        log.error(
+            fmt::format("'{}' is full or unavailable, and a search needs room for copies", queue),
+            "raise its max-length or max-length-bytes, or let workers shorten it; then run "
+            "the command again");
+    return false;
+}
+
+bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
+                   const task_search& search) {
+    if (selection.ids && search.missing_ids().empty())
+        return true;
+    log.error(
+        fmt::format("another command was reading '{}' at the same time, so selected tasks may "
+                    "have been missed",
+                    queue),
+        "run this command again when the other one has ended");
     return false;
 }
 

@@ -3,6 +3,7 @@
 #include <admin/session.hpp>
 #include <broker/related_queues.hpp>
 #include <browse/queue_pass.hpp>
+#include <cli/selection_options.hpp>
 
 #include <functional>
 #include <string>
@@ -15,6 +16,7 @@ struct source_queue {
     bool is_classic = false;
     bool is_requeue_free = false; // it counts towards no delivery limit of the broker
     bool is_ours = false;         // taskwire uses the queue, so its readers understand copies
+    bool has_ttl = false;         // by its arguments; AMQP does not show policies
 };
 
 /// Adapts a plan to its queue. Returns why the queue must not be read, if so.
@@ -26,8 +28,13 @@ std::optional<advice> requeue_foreign_messages(const source_queue& source, brows
 /// Completes a plan that looks for selected tasks. If the others are copied, it reads the whole
 /// queue, which keeps their order. Otherwise it must hold them all, so it reads a limited number.
 void plan_search(browse::queue_pass& pass, browse::pass_plan& plan);
-/// Warns and returns false if such a pass has ended before the end of the queue.
+/// Warns and returns false if such a pass has ended before the end of the queue. If it has
+/// overlapped with another, check_overlap() decides instead.
 bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue);
+/// For a search that has overlapped with another pass over `queue`, which hides the tasks that it
+/// holds. Reports that and returns false, unless the search has found all of its ids.
+bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
+                   const task_search& search);
 
 /// Makes a pass over a queue; with a null client it opens one, and closes it afterwards. It refuses
 /// a queue that reading could harm. Unless `adapt` decides otherwise, tasks that are kept go back

@@ -167,6 +167,7 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
 
 /// Returns true, and takes the task, if this run has read it before.
 bool queue_pass::take_repeat(read_task& task) {
+    has_overlapped_ = has_overlapped_ || marks_.is_from_overlapping_run(task.message.headers());
     const run_marks::origin from = marks_.origin_of(task.message.headers());
     if (from == run_marks::origin::unseen)
         return false;

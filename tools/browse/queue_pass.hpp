@@ -74,6 +74,10 @@ class queue_pass {
     bool skips_rest() const { return skips_rest_; }
     /// True if another reader was there at the start, or has copied this one's copies.
     bool has_company() const { return reader_->has_company() || is_chased_; }
+    /// True if it has read a copy that another pass made meanwhile. Workers never cause that.
+    bool has_overlapped() const { return has_overlapped_; }
+    /// True if the queue has nacked a copy, as a full one does.
+    bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
     /// The number of the signal that has stopped it; 0 if none has.
     int signal() const { return signal_; }
 
@@ -102,6 +106,7 @@ class queue_pass {
     bool is_started_ = false;
     bool skips_rest_ = false;
     bool is_chased_ = false;
+    bool has_overlapped_ = false;
 };
 
 } // namespace taskwire::tools::browse

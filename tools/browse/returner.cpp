@@ -175,15 +175,14 @@ asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
 /// all.
 asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::size_t end) {
     std::string problem;
-    bool is_full = false;
     const auto first = std::ranges::find(is_copied_, false) - is_copied_.begin();
     for (auto i = static_cast<std::size_t>(first); i < end && problem.empty(); ++i) {
         const delivery& task = group[i].message;
         message_copy copy = rules_.copy(task, copies_.login());
         marks_.mark_kept(copy.headers());
-        const auto on_outcome = [this, &problem, &is_full, i](const publish_outcome& outcome) {
+        const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
             is_copied_[i] = outcome.confirmed();
-            is_full |= outcome.what() == publish_outcome::kind::nacked;
+            was_copy_nacked_ |= outcome.what() == publish_outcome::kind::nacked;
             may_have_duplicated_ |= outcome.what() == publish_outcome::kind::unknown &&
                                     outcome.code() != reply_code::access_refused;
             if (!outcome.confirmed())
@@ -196,7 +195,7 @@ asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::s
         }
     }
     co_await copies_.drain();
-    if (!problem.empty() && (is_counted_ || (is_full && rules_.may_have_workers))) {
+    if (!problem.empty() && (is_counted_ || (was_copy_nacked_ && rules_.may_have_workers))) {
         say_.warning_once(fmt::format(
             "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
             "which {}",

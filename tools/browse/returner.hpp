@@ -52,6 +52,7 @@ class returner {
     /// Call it if requeued tasks have not become ready.
     void warn_of_hidden_tasks();
     std::uint64_t replaced_count() const { return replaced_count_; }
+    bool was_copy_nacked() const { return was_copy_nacked_; }
     /// True if the queue may have both a task and its copy.
     bool may_have_duplicated() const { return may_have_duplicated_; }
 
@@ -83,6 +84,7 @@ class returner {
     std::vector<bool> is_copied_;                // of a group, each task in turn
     std::uint64_t replaced_count_ = 0;
     bool has_replaced_ = false;
+    bool was_copy_nacked_ = false;
     bool may_have_duplicated_ = false;
 };
 

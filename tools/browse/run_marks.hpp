@@ -4,13 +4,15 @@
 
 #include <taskwire/table.hpp>
 
+#include <cstdint>
 #include <string>
 
 namespace taskwire::tools::browse {
 
 /// How a pass over a queue recognizes the tasks that it has published when they reach it again.
 /// Counting is not enough: a copy overtakes every unread task of a lower priority. Workers keep the
-/// header, so a retried task that fails again still has it.
+/// header, so a retried task that fails again still has it. The header ends with the time of the
+/// newest mark, which tells the copies of an overlapping pass from those of an earlier one.
 class run_marks {
   public:
     enum class origin {
@@ -26,8 +28,12 @@ class run_marks {
     void mark_kept(table& headers) const;
     void mark_retried(table& headers) const;
     origin origin_of(table_view headers) const;
+    /// True if another run has published it since this one started. Between hosts, that is only as
+    /// exact as their clocks.
+    bool is_from_overlapping_run(table_view headers) const;
 
   private:
+    std::int64_t started_at_ms_;
     std::string kept_;
     std::string retried_;
 };
