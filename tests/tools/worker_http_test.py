@@ -160,7 +160,6 @@ class Client(ApiCase):
         self.ask(self.serve(respond) + "/mq/")
 
     def test_a_proxy_that_decodes_the_vhost(self):
-        self.declare()
         self.http("PUT", "vhosts/other")
         self.addCleanup(self.http, "DELETE", "vhosts/other")
         for kind, path, body in (("policies", "p", {"pattern": "x", "definition": {"max-length": 1}}),
