@@ -120,6 +120,19 @@ TEST_SUITE("failed task") {
         CHECK(details_of(delivered(headers)) == details_of(delivered(notes())));
     }
 
+    TEST_CASE("a task that another run has retried is no sign of a pass over its new queue") {
+        const run_marks ours;
+        const run_marks theirs;
+        const auto started_at = std::chrono::system_clock::now();
+        while (std::chrono::system_clock::now() < started_at + std::chrono::milliseconds{1})
+            continue; // the marks count milliseconds
+        table headers = notes();
+        theirs.mark_kept(headers);
+        CHECK(ours.is_from_overlapping_run(headers.view()));
+        theirs.mark_retried(headers);
+        CHECK_FALSE(ours.is_from_overlapping_run(headers.view()));
+    }
+
     TEST_CASE("JSON for programs") {
         CHECK(to_json(describe(delivered(notes()))).dump() ==
               R"({"id":"m-1","failed_at":"2023-11-14T23:13:20Z","attempts":6,"exit":3,)"

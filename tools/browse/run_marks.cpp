@@ -21,11 +21,10 @@ std::int64_t ms_since_1970() {
     return std::chrono::floor<std::chrono::milliseconds>(now).count();
 }
 
-void prepend(table& headers, const std::string& mark) {
+void prepend(table& headers, const std::string& mark, const std::string& time_suffix) {
     std::string_view older = seen_by_of(headers.view());
     older = older.substr(0, std::min(older.find(time_separator), (mark_count_max - 1) * mark_size));
-    const std::string marks =
-        mark + std::string(older) + time_separator + std::to_string(ms_since_1970());
+    const std::string marks = mark + std::string(older) + time_suffix;
     headers.erase(seen_by_header);
     headers.append(seen_by_header, marks);
 }
@@ -41,11 +40,12 @@ run_marks::run_marks() : started_at_ms_(ms_since_1970()) {
 }
 
 void run_marks::mark_kept(table& headers) const {
-    prepend(headers, kept_);
+    prepend(headers, kept_, time_separator + std::to_string(ms_since_1970()));
 }
 
+/// It gets no time, because this run does not read the queue that the task goes to.
 void run_marks::mark_retried(table& headers) const {
-    prepend(headers, retried_);
+    prepend(headers, retried_, "");
 }
 
 run_marks::origin run_marks::origin_of(table_view headers) const {

@@ -11,8 +11,8 @@ namespace taskwire::tools::browse {
 
 /// How a pass over a queue recognizes the tasks that it has published when they reach it again.
 /// Counting is not enough: a copy overtakes every unread task of a lower priority. Workers keep the
-/// header, so a retried task that fails again still has it. The header ends with the time of the
-/// newest mark, which tells the copies of an overlapping pass from those of an earlier one.
+/// header, so a retried task that fails again still has it. The header of a kept task ends with
+/// the time, which tells the copies of an overlapping pass from those of an earlier one.
 class run_marks {
   public:
     enum class origin {

@@ -154,8 +154,8 @@ void input_loop::report_held_lines(const record_batch& batch) {
         !std::exchange(has_reported_held_lines_, true))
         log_.important_warning(
             fmt::format("the input has paused after line {}, but rows are held until more of them "
-                        "show the layout; to avoid the wait, give --separator{}",
-                        last, csv.lacks_header ? "" : " and --header-line N"));
+                        "show the layout; to avoid the wait, give {}",
+                        last, csv.lacks_header ? "--separator" : "--header-line N, and --separator if there are several columns"));
 }
 
 /// Continuing from a line skips the rows above it, and replaces the --rejects file. The remedy must
