@@ -33,9 +33,12 @@ async def backlog(trial, tasks):
 
     unconfirmed = trial.new_tasks(tasks, *plain(5))
     for name in unconfirmed:
-        trial.tasks[name].repeats_max += 1  # the producer publishes it again
+        trial.tasks[name].allow_repeat()  # the producer publishes it again
     producer.feed(unconfirmed)
-    trial.release(*tasks_on(trial, workers[0]))  # the other workers stay busy, so the backlog waits for this one
+    failing = tasks_on(trial, workers[0])
+    for name in failing:
+        trial.tasks[name].allow_repeat(first_attempt=2)  # the worker publishes its retry again
+    trial.release(*failing)  # the other workers stay busy, so the backlog waits for this one
     await trial.measure_next_start(NEXT_TASK, workers[:1])
     await trial.complete_tasks()
     await trial.regain_node()
@@ -104,7 +107,7 @@ async def schedule(trial, reports):
         run = first + datetime.timedelta(seconds=second)
         name = trial.expect_task(reports, f"{run:%FT%TZ}")
         if 0 <= (run - datetime.datetime.fromisoformat(last_run)).total_seconds() <= 1:
-            trial.tasks[name].repeats_max += 1  # a scheduler was publishing it; see cron.md
+            trial.tasks[name].allow_repeat()  # a scheduler was publishing it; see cron.md
     await trial.wait_and_stop(workers)
 
 

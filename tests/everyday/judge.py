@@ -22,7 +22,7 @@ def check_attempts(trial):
     started = collections.Counter((each.task, each.number) for each in trial.attempts)
     expected = collections.Counter((name, number) for name, task in trial.tasks.items() for number in task.attempts)
     for (name, number), surplus in (started - expected).items():
-        if not expected[name, number] or surplus > trial.tasks[name].repeats_max:
+        if not expected[name, number] or surplus > trial.tasks[name].repeats_max[number]:
             yield "extra", f"attempt {number} of {name} ran {started[name, number]} times, not {expected[name, number]}"
     if trial.is_complete:
         for name, number in expected - started:

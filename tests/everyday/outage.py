@@ -185,7 +185,7 @@ class ClusterTrial(Trial):
             flagged = [each for each in attempts if each.is_redelivered]
             task.may_be_redelivered = all(each.time > self.outage.start_time for each in flagged)
             if flagged and any(map(self.was_in_flight, attempts)):
-                task.repeats_max += 1
+                task.allow_repeat()
 
     # The figures.
 

@@ -31,7 +31,11 @@ class Task:
     queue: str
     attempts: list  # the expected values of $TASK_ATTEMPT
     may_be_redelivered: bool = False
-    repeats_max: int = 0  # of each attempt; only a lost node allows any
+    repeats_max: collections.Counter = dataclasses.field(default_factory=collections.Counter)  # by attempt
+
+    def allow_repeat(self, first_attempt=1):
+        """For a lost node: one more copy of the task can run, from this attempt on."""
+        self.repeats_max.update(each for each in self.attempts if each >= first_attempt)
 
 
 @dataclasses.dataclass
