@@ -285,7 +285,13 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     } else if (!work.active->is_revoked() && !stop_deadline_) {
         on_turn_failed(work, *problem);
     }
+    const bool was_nacked = work.active->was_nacked();
     work.active.reset();
+    // A channel that has met a queue without a leader nacks until the old leader's node is back.
+    // Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
+    const auto is_active = [](const auto& each) { return each.second.active != nullptr; };
+    if (was_nacked && std::ranges::none_of(lanes_, is_active) && !pool_.is_short_of_channels())
+        publisher_ = {};
     timer_.ring_by(clock::now(), [this] { advance(); });
 }
 

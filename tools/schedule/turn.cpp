@@ -110,7 +110,7 @@ asio::awaitable<void> turn::await_leader() {
             co_return;
         if (outcome.what() != publish_outcome::kind::nacked ||
             std::chrono::steady_clock::now() > deadline)
-            throw turn_error(explain_unconfirmed(outcome, state_queue_));
+            throw turn_error(on_unconfirmed(outcome, state_queue_));
         co_await pause.wait_for(leader_pause);
     }
 }
@@ -228,7 +228,7 @@ asio::awaitable<std::optional<advice>> turn::publish(turn_plan& plan,
             if (outcome.confirmed())
                 ++plan.entries[index].confirmed;
             else
-                problem = explain_unconfirmed(outcome, queue_);
+                problem = on_unconfirmed(outcome, queue_);
         if (problem || std::chrono::steady_clock::now() > deadline)
             break;
     }
@@ -260,6 +260,11 @@ void turn::require_connection() const {
         throw error(failure{errc::connection_lost});
 }
 
+advice turn::on_unconfirmed(const publish_outcome& outcome, const std::string& queue) {
+    was_nacked_ = was_nacked_ || outcome.what() == publish_outcome::kind::nacked;
+    return explain_unconfirmed(outcome, queue);
+}
+
 asio::awaitable<publish_outcome> turn::try_append(std::string_view type, std::string body) {
     if (!publisher_ || publisher_.reason())
         publisher_ = co_await broker_.open_publisher();
@@ -273,7 +278,7 @@ asio::awaitable<publish_outcome> turn::try_append(std::string_view type, std::st
 asio::awaitable<void> turn::append(std::string_view type, std::string body) {
     const publish_outcome outcome = co_await try_append(type, std::move(body));
     if (!outcome.confirmed())
-        throw turn_error(explain_unconfirmed(outcome, state_queue_));
+        throw turn_error(on_unconfirmed(outcome, state_queue_));
 }
 
 } // namespace taskwire::tools::schedule

@@ -62,9 +62,12 @@ class turn {
     bool is_revoked() const { return is_revoked_; }
     /// True from the first task until the history is stored: ending the turn now repeats runs.
     bool has_unrecorded_runs() const { return has_unrecorded_runs_; }
+    /// True if the broker has nacked one of its messages.
+    bool was_nacked() const { return was_nacked_; }
 
   private:
     void require_connection() const;
+    advice on_unconfirmed(const publish_outcome& outcome, const std::string& queue);
     asio::awaitable<void> declare_state_queue(bool exists);
     asio::awaitable<publish_outcome> try_append(std::string_view type, std::string body);
     asio::awaitable<void> append(std::string_view type, std::string body);
@@ -82,6 +85,7 @@ class turn {
     delivery_id last_read_;
     history latest_;
     bool is_revoked_ = false;
+    bool was_nacked_ = false;
     bool has_unrecorded_runs_ = false;
 };
 
