@@ -152,10 +152,12 @@ void input_loop::report_held_lines(const record_batch& batch) {
     const std::uint64_t last = last_unparsed_line(batch);
     if (last > (csv.lacks_header ? 0 : csv.header_line.value_or(1)) &&
         !std::exchange(has_reported_held_lines_, true))
-        log_.important_warning(
-            fmt::format("the input has paused after line {}, but rows are held until more of them "
-                        "show the layout; to avoid the wait, give {}",
-                        last, csv.lacks_header ? "--separator" : "--header-line N, and --separator if there are several columns"));
+        log_.important_warning(fmt::format(
+            "the input has paused after line {}, but rows are held until more of them "
+            "show the layout; to avoid the wait, give {}",
+            last,
+            csv.lacks_header ? "--separator"
+                             : "--header-line N, and --separator if there are several columns"));
 }
 
 /// Continuing from a line skips the rows above it, and replaces the --rejects file. The remedy must
