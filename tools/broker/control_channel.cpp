@@ -130,7 +130,7 @@ asio::awaitable<void> control_channel::drain() {
         co_await publisher_.drain(asio::redirect_error(asio::use_awaitable, ended));
 }
 
-asio::awaitable<reply<spec::queue::declare>> control_channel::request(timed_declare declaration) {
+asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_declare declaration) {
     const async_mutex::guard alone = co_await open_alone();
     try {
         auto answer = co_await declare_in_time(publisher_, declaration);

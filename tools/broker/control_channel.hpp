@@ -58,7 +58,7 @@ class control_channel {
             throw;
         }
     }
-    asio::awaitable<reply<spec::queue::declare>> request(timed_declare declaration);
+    asio::awaitable<reply<spec::queue::declare>> declare(timed_declare declaration);
     /// Takes the oldest message out of a queue if `takes` says so; otherwise that goes back.
     /// Returns when the broker knows.
     asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);

@@ -42,7 +42,7 @@ side_channel::request(timed_declare declaration) const {
         if (own_.handle)
             answer = co_await declare_in_time(own_.handle, declaration);
         else
-            answer = co_await control_->request(declaration);
+            answer = co_await control_->declare(declaration);
     } catch (const error& fault) {
         rethrow(fault, declaration.method.passive ? declaration.method.queue : std::string_view{});
     }
