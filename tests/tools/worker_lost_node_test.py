@@ -4,6 +4,7 @@
 Usage: worker_lost_node_test.py PRODUCER WORKER BROKER_SH
 """
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -135,6 +136,21 @@ class LostNode(OwnBrokerCase, AdminCase):
         self.assertEqual(self.count(), 0)
         self.assertIn("forget_cluster_node", self.taskwire("delete", "-y", self.queue, expect=75)[1])
 
+    def test_a_worker_does_not_wait_for_the_tasks_of_a_node_that_was_stopped(self):
+        """Another client takes its task, and has a consumer that no roll call explains."""
+        gate, taken = self.gate(), []
+        self.produce("task")
+        worker = self.worker_on_lost_node("--exit-when-empty", "--shell", gate.shell())
+        gate.await_begun()
+        self.channel.basic_consume(self.queue, lambda *delivery: taken.append(delivery), auto_ack=True)
+        worker.send_signal(signal.SIGSTOP)  # so that it does not get the task back
+        self.lose("stop")
+        until(lambda: self.connection.process_data_events() or taken, "the redelivery")
+        worker.send_signal(signal.SIGCONT)
+        self.hear(worker, "reconnected")
+        gate.let_go()
+        self.assertNotIn("dead node", self.finish(worker, expect=0)[1])
+
     def test_commands_reach_the_workers_while_the_node_of_the_roll_call_is_dead(self):
         gate = self.gate()
         self.produce()
@@ -143,13 +159,13 @@ class LostNode(OwnBrokerCase, AdminCase):
         self.lose("kill")
         self.start(self.queue, "--shell", gate.shell())
         self.until_status(workers=2)
-        self.assertIn("is paused; 2 workers confirmed", self.taskwire("pause", self.queue)[1])
-        self.taskwire("resume", self.queue)
         task_id = self.taskwire("producer", "--print", "id", self.queue, "task")[0].strip()
         gate.await_begun()
         self.assertIn("1 running", self.taskwire("cancel", self.queue, task_id)[1])
         waiting = self.spawn("wait", self.queue)
         self.assertIn("node", self.hear(waiting, "cannot know whether"))
+        self.assertIn("is paused; 2 workers confirmed", self.taskwire("pause", self.queue)[1])
+        self.until_status(workers=2, silent_workers=0)  # it has replaced a queue that does not answer
 
         self.bring_back()
         self.assertIn("holds 1 failed task", self.finish(waiting, expect=1)[1])

@@ -142,7 +142,8 @@ class canceller {
         other_consumer_count_ = state.other_consumers().value_or(0);
         if (other_consumer_count_ > 0)
             session_.log().important_warning(
-                fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled",
+                fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled; "
+                            "they may be other clients, or on a dead node",
                             queue_, status::count_of(other_consumer_count_, "consumer")));
     }
 

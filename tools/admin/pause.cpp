@@ -76,16 +76,21 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
                                 "workers then follow within a minute",
                                 count_of(silent, "worker")));
     if (const std::uint64_t others = after.other_consumers().value_or(0); pauses && others > 0)
-        log.warning(fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
-                                "the pause; workers without the roll call pause within 5s, unless "
-                                "--pause-check says otherwise",
-                                count_of(others, "consumer"), after.queue));
+        log.warning(
+            fmt::format("{} of '{}' did not answer. Older workers and other clients ignore "
+                        "the pause; workers without the roll call pause within 5s, unless "
+                        "--pause-check says otherwise. The consumers of a dead node count too",
+                        count_of(others, "consumer"), after.queue));
 }
 
-/// For a queue whose roll call is impossible, as it is at a limit on connections. Its workers read
-/// the marker when they declare the queue of the roll call again.
+/// For a queue whose roll call is impossible or may miss workers, as at a limit on connections or
+/// after a node has crashed. Its workers read the marker when they declare the queue of the roll
+/// call again.
 asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& by,
-                                                 std::string queue, std::string address) {
+                                                 const status::queue_status& sample) {
+    const std::string& queue = sample.queue;
+    const bool is_silent = sample.coverage == status::roll_call_coverage::unknown;
+    const std::string address = is_silent ? roll_call_queue_of(queue) : sample.roll_call_queue;
     const spec::queue::delete_ request{.queue = address};
     try {
         co_await by.request(request);
@@ -117,9 +122,8 @@ asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
     const std::vector<status::queue_status> after = co_await reader.read(names);
     for (const status::queue_status& each : after) {
         report_change(run.log(), each, pauses);
-        if (each.roll_call_refusal)
-            co_await announce_without_roll_call(run.log(), reader.connection(), each.queue,
-                                                each.roll_call_queue);
+        if (!each.silent_workers)
+            co_await announce_without_roll_call(run.log(), reader.connection(), each);
     }
     co_return to_int(exit_code::ok);
 }

@@ -41,13 +41,14 @@ asio::awaitable<roll_call_site> roll_call_locator::locate(std::string queue, rig
             co_return standby;
     }
     // Without listeners on the standby queue, a silence may mean only that the broker is busy.
+    const bool was_silent = is_silence(known.outage);
     std::chrono::milliseconds limit = first_limit_;
     while (true) {
         std::optional<roll_call_site> usual = co_await ask_usual_queue(queue, limit);
         if (usual)
             co_return *std::move(usual);
         standby = co_await ask_standby_queue(queue);
-        if (standby.listener_count > 0U || !is_silence(known.outage) ||
+        if (standby.listener_count > 0U || !is_silence(known.outage) || was_silent ||
             limit >= connection_pool::answer_time_max)
             co_return standby;
         limit = connection_pool::answer_time_max;

@@ -98,7 +98,8 @@ void worker::on_connection_event(const any_client_event& event) {
         for (pause_watch& each : pauses_)
             each.on_disconnected();
         roll_calls_.stop_listening();
-        empty_check_.on_disconnected();
+        if (!lost->why.by_peer) // a node that closes a connection returns its deliveries
+            empty_check_.on_disconnected();
         driver_.receipts().on_disconnected();
         driver_.call(&scheduling::scheduler::on_disconnected);
         for (shared_limit& each : limits_)
@@ -232,7 +233,8 @@ void worker::execute(const scheduling::lifecycle_event& what) {
         }
         [[fallthrough]];
     default:
-        return monitor_.say(describe(what, options_, context_.hosts));
+        return monitor_.say(describe(
+            what, options_, over_.latest_host().empty() ? context_.hosts : over_.latest_host()));
     }
 }
 

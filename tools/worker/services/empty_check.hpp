@@ -30,7 +30,7 @@ class empty_check : public service {
     /// `retried` is an event of that kind.
     void on_retried(const scheduling::task_event& retried);
     void on_delivery(std::size_t queue, const scheduling::task_facts& task);
-    /// Call it before the scheduler learns of the loss.
+    /// The connection has broken off. Call it before the scheduler learns of that.
     void on_disconnected();
     void on_reconnected();
 
