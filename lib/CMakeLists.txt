@@ -6,6 +6,7 @@ set(client_sources
     taskwire/asio.cpp
     taskwire/blocking.cpp
     taskwire/blocking_client.cpp
+    taskwire/blocking_reply.cpp
     taskwire/channel.cpp
     taskwire/client.cpp
     taskwire/connect_options.cpp
@@ -14,6 +15,8 @@ set(client_sources
     taskwire/dial.cpp
     taskwire/failure.cpp
     taskwire/message.cpp
+    taskwire/message_properties.cpp
+    taskwire/printing.cpp
     taskwire/publisher.cpp
     taskwire/trace_context.cpp
     taskwire/uri.cpp
@@ -37,6 +40,7 @@ set(client_sources
     taskwire/detail/records.cpp
     taskwire/detail/remote_call.cpp
     taskwire/detail/rpc_core.cpp
+    taskwire/detail/rpc_reply.cpp
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_credentials.cpp

@@ -1,5 +1,6 @@
 # taskwire::proto, the protocol without I/O. Depends on the standard library only.
 add_library(taskwire_proto STATIC
+    taskwire/enum_name.cpp
     taskwire/error.cpp
     taskwire/frame.cpp
     taskwire/printable.cpp

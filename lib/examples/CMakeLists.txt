@@ -1,6 +1,6 @@
-# The pairs of the tutorial, the example of the README, an importer, and a sender of tasks.
+# The pairs of the tutorial, the example of the README, an importer, a forwarder and a sender of tasks.
 foreach(name IN ITEMS new_task worker overview blocking_new_task blocking_worker blocking_importer
-        submit_tasks)
+        forward submit_tasks)
     add_executable(taskwire_example_${name} ${name}.cpp)
     set_target_properties(taskwire_example_${name} PROPERTIES OUTPUT_NAME ${name})
     target_link_libraries(taskwire_example_${name} PRIVATE taskwire::client taskwire_build)

@@ -11,7 +11,7 @@ int main(int argc, char** argv) try {
     const auto publisher = client.open_publisher();
     const auto outcome = publisher.publish({.routing_key = "task_queue", .mandatory = true},
                                            {.delivery_mode = 2}, argc > 1 ? argv[1] : "hello");
-    std::cout << to_string(outcome.what()) << '\n';
+    std::cout << outcome << '\n';
     return outcome.confirmed() ? 0 : 1;
 } catch (const std::exception& what) {
     std::cerr << "blocking_new_task: " << what.what() << '\n';

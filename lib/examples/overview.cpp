@@ -13,7 +13,7 @@ asio::awaitable<void> there_and_back(std::string url) {
 
     auto publisher = co_await taskwire::publisher::open(connection);
     auto outcome = co_await publisher.publish({.routing_key = queue->queue}, {}, "hello");
-    std::cout << to_string(outcome.what()) << '\n';
+    std::cout << outcome << '\n';
 
     auto consumer = co_await taskwire::consumer::open(connection, queue->queue);
     auto delivery = co_await consumer.next();

@@ -17,7 +17,7 @@ using detail::rpc_core;
 // --- publisher
 
 publish_outcome publisher::publish(const spec::basic::publish& method,
-                                   const spec::basic::properties& properties, std::string_view body,
+                                   const spec::basic::properties& properties, body_view body,
                                    timeout within) const {
     blocking_call call{state_, within};
     auto& core = state_->core();
@@ -63,7 +63,7 @@ struct batch::tally {
 batch::batch(publisher through) : through_(std::move(through)), tally_(std::make_shared<tally>()) {}
 
 std::uint64_t batch::publish(const spec::basic::publish& method,
-                             const spec::basic::properties& properties, std::string_view body,
+                             const spec::basic::properties& properties, body_view body,
                              timeout within) const {
     blocking_call call{through_.state_, within};
     auto& through = *through_.state_;
@@ -176,7 +176,7 @@ void consumer::close(timeout within) const {
 
 /// The core keeps the deadline: it knows whether the request was sent.
 delivery rpc_client::call(const spec::basic::publish& method,
-                          const spec::basic::properties& properties, std::string_view body,
+                          const spec::basic::properties& properties, body_view body,
                           timeout within) const {
     detail::outgoing request{method, properties, detail::offered_body{body}};
     blocking_call call{state_, std::chrono::milliseconds::max()};

@@ -10,16 +10,19 @@
 #include <string_view>
 #include <vector>
 
+#include <taskwire/body_view.hpp>
 #include <taskwire/client_options.hpp>
 #include <taskwire/consumer_options.hpp>
 #include <taskwire/counters.hpp>
 #include <taskwire/message.hpp>
+#include <taskwire/message_properties.hpp>
 #include <taskwire/owned.hpp>
 #include <taskwire/publish_outcome.hpp>
 #include <taskwire/publisher_options.hpp>
 #include <taskwire/rpc_options.hpp>
 #include <taskwire/settle_result.hpp>
 #include <taskwire/task.hpp>
+#include <taskwire/version.hpp>
 
 namespace taskwire::detail {
 struct blocking_owner;
@@ -59,8 +62,8 @@ class publisher {
     /// Publishes a message and waits for its outcome. At the end of the time that is `unknown` if
     /// the message was sent, else `refused`.
     [[nodiscard]] publish_outcome publish(const spec::basic::publish& method,
-                                          const spec::basic::properties& properties,
-                                          std::string_view body, timeout within = {}) const;
+                                          const spec::basic::properties& properties, body_view body,
+                                          timeout within = {}) const;
     /// Waits for all outcomes, then closes the channel.
     void close(timeout within = {}) const;
 
@@ -90,7 +93,7 @@ class batch {
     /// Publishes a message, and waits only while the publisher's window is full. Returns its index,
     /// from 0. If it throws, the message is not published and has no index.
     std::uint64_t publish(const spec::basic::publish& method,
-                          const spec::basic::properties& properties, std::string_view body,
+                          const spec::basic::properties& properties, body_view body,
                           timeout within = {}) const;
     /// Removes and returns what is known to be unconfirmed, by index, without waiting.
     [[nodiscard]] std::vector<unconfirmed> take_unconfirmed() const;
@@ -127,6 +130,14 @@ class consumer {
     settle_result nack(delivery_id which, bool requeue) const;
     settle_result reject(delivery_id which, bool requeue) const;
 
+    /// Answers a request and acknowledges it. The reply goes to the request's `reply_to` with its
+    /// `correlation_id`, on a channel that the first reply opens. Returns the reply's outcome. If
+    /// the broker does not accept the reply, the caller gets errc::call_failed. If an outage or the
+    /// timeout interrupts it, the request is delivered again.
+    publish_outcome reply(const delivery& request, body_view body,
+                          const spec::basic::properties& properties = {},
+                          timeout within = {}) const;
+
     /// Takes no more deliveries until `resume`; those that have come can be taken and settled.
     void pause(timeout within = {}) const;
     void resume(timeout within = {}) const;
@@ -156,7 +167,7 @@ class rpc_client {
     /// `mandatory`, `reply_to` and `correlation_id`. The timeout defaults to
     /// `rpc_options::call_timeout`; at its end the call throws errc::call_timed_out.
     delivery call(const spec::basic::publish& method, const spec::basic::properties& properties,
-                  std::string_view body, timeout within = {}) const;
+                  body_view body, timeout within = {}) const;
     /// Closes the channel; calls that wait in other threads fail.
     void close(timeout within = {}) const;
 
@@ -186,7 +197,7 @@ class client {
     explicit operator bool() const { return state_ != nullptr; }
 
     /// Sends a method and returns its `owned` reply. What it declares or binds is restored after a
-    /// loss. Without a connection it fails at once.
+    /// loss. Without a connection it fails at once, unless `client_options::request_wait` is set.
     template <proto::requestable Method>
     auto request(const Method& method, timeout within = {}) const {
         static_assert(!std::same_as<Method, spec::basic::consume>, "use open_consumer");
@@ -278,15 +289,14 @@ class work_queue {
                                          const work_queue_options& options = {});
 
     /// Returns the task's id when the broker has confirmed it.
-    std::string submit(std::string_view body, const task_options& options = {}) const;
+    std::string submit(body_view body, const task_options& options = {}) const;
     /// Submits a task and waits for its result. A task that has failed is a result, not an error.
-    [[nodiscard]] task_result call(std::string_view body, const task_options& options = {}) const;
+    [[nodiscard]] task_result call(body_view body, const task_options& options = {}) const;
 
     /// The same without waiting for the end, so that one thread can have many tasks in flight. They
     /// wait for room at the default limits of `work_queue_options`, within the task's timeout.
-    pending<std::string> start_submit(std::string_view body,
-                                      const task_options& options = {}) const;
-    pending<task_result> start_call(std::string_view body, const task_options& options = {}) const;
+    pending<std::string> start_submit(body_view body, const task_options& options = {}) const;
+    pending<task_result> start_call(body_view body, const task_options& options = {}) const;
 
     /// Fails the calls in flight, waits for the submits, and deletes the reply queue.
     void close(timeout within = {}) const;

@@ -139,23 +139,18 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
 client::client(const client_options& options, const timing& times)
     : state_(make_blocking_state<state>(times)) {
     auto& context = *state_->context;
-    const auto last_fault = std::make_shared<std::string>("no answer");
-    auto watched = context.adopt_callbacks(options);
-    watched.on_event = [last_fault, also = watched.on_event](const any_client_event& event) {
-        if (const auto* pause = std::get_if<client_event::waiting>(&event))
-            *last_fault = describe(pause->why);
-        if (also)
-            also(event);
-    };
+    auto adopted = context.adopt_callbacks(options);
     blocking_call call{state_, {}};
     state_->held = detail::handle{
-        std::make_shared<client_core>(context.loop.make_queue(), std::move(watched), &context)};
+        std::make_shared<client_core>(context.loop.make_queue(), std::move(adopted), &context)};
     auto& core = state_->core();
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
                     [&](const failure& what) { fault = what; }))
-        fault = detail::failure_with(errc::request_timed_out,
-                                     call.waited_for("a connection") + ": " + *last_fault);
+        fault = detail::failure_with(
+            errc::request_timed_out,
+            call.waited_for("a connection") + ": " +
+                (core.last_fault() ? describe(core.last_fault()) : "no answer"));
     if (fault)
         throw error{fault};
     state_->is_open = true;
@@ -207,8 +202,9 @@ consumer client::open_consumer(std::string_view queue, const consumer_options& o
     const auto open = [&](client_core& core, operation_id operation, auto done) {
         core.open_consumer({queue, options}, operation, done);
     };
-    return consumer{
-        state::open_member<consumer::state>(state_, "a consumer to open", within, open)};
+    auto opened = state::open_member<consumer::state>(state_, "a consumer to open", within, open);
+    opened->owner = *this;
+    return consumer{std::move(opened)};
 }
 
 rpc_client client::open_rpc_client(const rpc_options& options, timeout within) const {

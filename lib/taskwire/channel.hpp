@@ -7,6 +7,7 @@
 #include <taskwire/detail/handle.hpp>
 #include <taskwire/detail/initiate.hpp>
 #include <taskwire/message.hpp>
+#include <taskwire/message_properties.hpp>
 #include <taskwire/owned.hpp>
 #include <taskwire/settle_result.hpp>
 
@@ -90,12 +91,12 @@ class channel {
     /// once the message is queued. The arguments need to live only for the call. A body of 16 KiB
     /// or more given as `std::string&&` is not copied. Of a view of 64 KiB or more, the part that
     /// the socket takes at once is not copied: on the strand, with a callback, without TLS.
-    template <class Body>
+    template <class Body = std::string_view>
     asio::awaitable<void> publish(const spec::basic::publish& method,
                                   const spec::basic::properties& properties, Body&& body) const {
         return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}});
     }
-    template <class Body, class Token = asio::use_awaitable_t<>>
+    template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  Body&& body, Token&& token) const;
 

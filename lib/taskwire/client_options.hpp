@@ -81,10 +81,15 @@ class client_options {
     /// When to try again, and for how long; the client sets `endpoint_count`.
     proto::recovery_options recovery;
     /// Called on the client's strand, in order with completions there: deliveries of the lost
-    /// connection come before `lost`. Must not throw.
+    /// connection come before `lost`. Must not throw. If neither this nor `connect.on_log` is set,
+    /// what cannot be restored is reported on stderr.
     std::function<void(const any_client_event&)> on_event;
     /// Seed of the pauses' jitter; nullopt: a random one.
     std::optional<std::uint64_t> seed;
+    /// How long `request` waits during a reconnect, until the topology is restored. It then fails
+    /// with the reason why there is no connection. A request that was already sent when the
+    /// connection is lost still fails, because the broker may have executed it.
+    std::chrono::milliseconds request_wait{0};
 };
 
 } // namespace taskwire

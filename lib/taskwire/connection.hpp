@@ -6,6 +6,7 @@
 #include <taskwire/connect_options.hpp>
 #include <taskwire/detail/connection_core.hpp>
 #include <taskwire/detail/handle.hpp>
+#include <taskwire/version.hpp>
 
 namespace taskwire {
 

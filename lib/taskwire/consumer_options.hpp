@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
@@ -17,6 +18,7 @@ enum class on_cancel {
     /// client's consumer waits for it, for `recovery_options::retry_refused_for`.
     consume_again,
 };
+std::string_view name_of(detail::name_tag, on_cancel value);
 
 /// What a consumer does when more deliveries wait for `next` than may.
 enum class on_overflow {
@@ -26,6 +28,7 @@ enum class on_overflow {
     /// deliveries until `next` fails.
     stop_reading,
 };
+std::string_view name_of(detail::name_tag, on_overflow value);
 
 /// How a consumer takes its messages. Views need to live only for the call that opens it.
 struct consumer_options {

@@ -70,6 +70,19 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     append(body);
 }
 
+delivery delivery::clone() const {
+    if (!bytes_) // default-constructed, or moved from
+        return {};
+    proto::content content;
+    content.property_list = part(properties_at(), property_list_size_);
+    content.body = body();
+    content.headers_fault = headers_fault_;
+    return {channel_,
+            spec::basic::deliver{consumer_tag(), delivery_tag_, redelivered_, exchange(),
+                                 routing_key()},
+            content};
+}
+
 /// nullopt also when it is negative.
 std::optional<std::uint64_t> delivery::number(std::string_view header) const {
     const auto found = headers().find(header);

@@ -3,9 +3,11 @@
 #include <cstddef>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <system_error>
 
+#include <taskwire/lifetime.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/spec.gen.hpp>
 
@@ -28,7 +30,7 @@ struct delivery_id {
 /// body came in memory of its own.
 ///
 /// *Lifetimes*: its views live as long as it does, also when it is moved.
-class delivery {
+class TASKWIRE_OWNER delivery {
   public:
     delivery() = default;
     delivery(proto::channel_id channel, const spec::basic::deliver& method,
@@ -36,7 +38,9 @@ class delivery {
     delivery(proto::channel_id channel, const spec::basic::get_ok& method,
              const proto::content& message);
 
-    std::string_view consumer_tag() const { return part(0, consumer_tag_size_); }
+    std::string_view consumer_tag() const TASKWIRE_LIFETIMEBOUND {
+        return part(0, consumer_tag_size_);
+    }
     std::uint64_t delivery_tag() const { return delivery_tag_; }
     bool redelivered() const { return redelivered_; }
     /// How often it was delivered before and returned after a failure, as quorum queues count it
@@ -47,22 +51,28 @@ class delivery {
     /// Its place in the stream that it comes from (x-stream-offset). A message that was copied from
     /// a stream to a queue of another type may have kept it.
     std::optional<std::uint64_t> stream_offset() const { return number("x-stream-offset"); }
-    std::string_view exchange() const { return part(consumer_tag_size_, exchange_size_); }
-    std::string_view routing_key() const {
+    std::string_view exchange() const TASKWIRE_LIFETIMEBOUND {
+        return part(consumer_tag_size_, exchange_size_);
+    }
+    std::string_view routing_key() const TASKWIRE_LIFETIMEBOUND {
         return part(std::size_t{consumer_tag_size_} + exchange_size_, routing_key_size_);
     }
-    spec::basic::properties properties() const;
+    spec::basic::properties properties() const TASKWIRE_LIFETIMEBOUND;
     /// Empty if it has none. A range-for may take this, but not `*properties().headers`, which
     /// refers to a temporary.
-    table_view headers() const;
+    table_view headers() const TASKWIRE_LIFETIMEBOUND;
     /// Why a part of its headers cannot be read; none if all can. A value that nests deeper than
     /// `protocol.table_depth_max`, or is broken inside, is then a byte array among the headers: the
     /// message can be published again with all that it has.
     std::error_code headers_fault() const { return headers_fault_; }
-    std::string_view body() const {
+    std::string_view body() const TASKWIRE_LIFETIMEBOUND {
         if (body_)
             return {body_.get(), body_size_};
         return part(properties_at() + property_list_size_, body_size_);
+    }
+    /// The same body as bytes.
+    std::span<const std::uint8_t> body_bytes() const TASKWIRE_LIFETIMEBOUND {
+        return {reinterpret_cast<const std::uint8_t*>(body().data()), body_size_};
     }
     /// Bytes of names, properties and body together.
     std::size_t size() const { return properties_at() + property_list_size_ + body_size_; }
@@ -72,6 +82,9 @@ class delivery {
     delivery_id id() const { return {channel_, delivery_tag_}; }
     /// The id is enough to settle a delivery whose bytes were freed.
     operator delivery_id() const { return id(); }
+
+    /// A copy with bytes of its own. It has the same id, so settle only one of the two.
+    [[nodiscard]] delivery clone() const;
 
   private:
     void keep(std::string_view consumer_tag, std::string_view exchange,

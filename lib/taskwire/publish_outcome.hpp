@@ -27,6 +27,9 @@ class publish_outcome {
           code_(code),
           details_(std::make_shared<details>(details{std::move(text), {}})) {}
 
+    /// Which of the five outcomes it is.
+    kind status() const { return kind_; }
+    /// The same as `status`.
     kind what() const { return kind_; }
     bool confirmed() const { return kind_ == kind::confirmed; }
     /// It was sent again after a loss, so the broker may have it twice: see
@@ -64,6 +67,25 @@ class publish_outcome {
     std::shared_ptr<details> details_; ///< shared, so that an outcome is cheap to move
 };
 
+namespace detail {
+
+/// An outcome converts to this, so that a program's own overloads win: see `enum_name`.
+class printed_outcome {
+  public:
+    printed_outcome(const publish_outcome& outcome) : outcome_(&outcome) {}
+    const publish_outcome& get() const { return *outcome_; }
+
+  private:
+    const publish_outcome* outcome_;
+};
+
+} // namespace detail
+
 using proto::to_string;
+
+/// An outcome in one line: "confirmed", or its status and its text, as in "returned: NO_ROUTE".
+std::string to_string(detail::printed_outcome printed);
+/// Prints the same line.
+std::ostream& operator<<(std::ostream& stream, detail::printed_outcome printed);
 
 } // namespace taskwire

@@ -36,13 +36,13 @@ class publisher : public detail::settling<publisher> {
     /// KiB or more given as `std::string&&` is not copied. Of a view of 64 KiB or more, the part
     /// that the socket takes at once is not copied either: on the strand, with a callback, below
     /// the window, without TLS and without `publish_again`.
-    template <class Body>
+    template <class Body = std::string_view>
     asio::awaitable<publish_outcome> publish(const spec::basic::publish& method,
                                              const spec::basic::properties& properties,
                                              Body&& body) const {
         return publish_owned({method, properties, detail::offered_body{std::forward<Body>(body)}});
     }
-    template <class Body, class Token = asio::use_awaitable_t<>>
+    template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto publish(const spec::basic::publish& method, const spec::basic::properties& properties,
                  Body&& body, Token&& token) const;
 
@@ -61,9 +61,9 @@ class publisher : public detail::settling<publisher> {
     template <class Token = asio::use_awaitable_t<>>
     auto ready(Token&& token) const;
 
-    /// Sends a request on the publisher's channel, for example to declare the queue before. A
-    /// refusal by the broker closes the channel, and with it the publisher, unless a `client` keeps
-    /// that. Completes with (error, reply<Method>).
+    /// Sends a request on the publisher's channel. What it declares or binds is not restored after
+    /// a loss: use `client::request` for that. A refusal by the broker closes the channel, and with
+    /// it the publisher, unless a `client` keeps that. Completes with (error, reply<Method>).
     template <proto::requestable Method, class Token = asio::use_awaitable_t<>>
         requires detail::co_await_safe<Method>
     auto request(const Method& method, Token&& token = {}) const {

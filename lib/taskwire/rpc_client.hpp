@@ -30,14 +30,14 @@ class rpc_client {
 
     /// Completes with (error, delivery): the reply, which needs no acknowledgement. It sets
     /// `mandatory`, `reply_to` and `correlation_id`. The arguments need to live only for the call.
-    template <class Body, class Token = asio::use_awaitable_t<>>
+    template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto call(const spec::basic::publish& method, const spec::basic::properties& properties,
               Body&& body, Token&& token = {}) const {
         return call_within(handle_.core()->options().call_timeout, method, properties,
                            std::forward<Body>(body), std::forward<Token>(token));
     }
     /// Like `call`, with a time of its own in place of `call_timeout`.
-    template <class Body, class Token = asio::use_awaitable_t<>>
+    template <class Body = std::string_view, class Token = asio::use_awaitable_t<>>
     auto call_within(std::chrono::milliseconds longest, const spec::basic::publish& method,
                      const spec::basic::properties& properties, Body&& body,
                      Token&& token = {}) const {

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include <taskwire/body_view.hpp>
+#include <taskwire/enum_name.hpp>
 #include <taskwire/table.hpp>
 
 namespace taskwire {
@@ -21,6 +23,7 @@ enum class on_throw {
     reject,
     dead_letter = reject, ///< AMQP has one method for both
 };
+std::string_view name_of(detail::name_tag, on_throw value);
 
 /// Which deliveries a drain still handles.
 enum class on_drain {
@@ -29,6 +32,7 @@ enum class on_drain {
     /// are handled.
     finish_started,
 };
+std::string_view name_of(detail::name_tag, on_drain value);
 
 /// The options of `consumer::run`.
 struct run_options {
@@ -52,6 +56,10 @@ class response {
   public:
     response() = default;
     explicit response(std::string bytes) : body(std::move(bytes)) {}
+    /// From a vector, an array or a span of bytes.
+    template <detail::byte_range Bytes>
+        requires(!std::convertible_to<Bytes, std::string>)
+    explicit response(Bytes&& bytes) : body(std::string_view{body_view{bytes}}) {}
 
     std::string body;
     std::string content_type; ///< empty: none

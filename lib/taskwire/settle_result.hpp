@@ -2,6 +2,8 @@
 
 #include <system_error>
 
+#include <taskwire/enum_name.hpp>
+
 namespace taskwire {
 
 /// The result of an acknowledgement.
@@ -12,6 +14,7 @@ enum class settle_result {
     /// again.
     stale,
 };
+std::string_view name_of(detail::name_tag, settle_result value);
 
 namespace detail {
 

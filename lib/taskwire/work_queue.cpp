@@ -168,23 +168,21 @@ pending<Result> work_queue::start(detail::task_request request) const {
     return started;
 }
 
-pending<std::string> work_queue::start_submit(std::string_view body,
-                                              const task_options& options) const {
+pending<std::string> work_queue::start_submit(body_view body, const task_options& options) const {
     return start<std::string>({detail::task_request::kind::submit, body, options});
 }
 
-pending<task_result> work_queue::start_call(std::string_view body,
-                                            const task_options& options) const {
+pending<task_result> work_queue::start_call(body_view body, const task_options& options) const {
     return start<task_result>({detail::task_request::kind::call, body, options});
 }
 
-std::string work_queue::submit(std::string_view body, const task_options& options) const {
+std::string work_queue::submit(body_view body, const task_options& options) const {
     detail::task_request request{detail::task_request::kind::submit, body, options};
     request.blocks_thread = true;
     return start<std::string>(std::move(request)).get();
 }
 
-task_result work_queue::call(std::string_view body, const task_options& options) const {
+task_result work_queue::call(body_view body, const task_options& options) const {
     detail::task_request request{detail::task_request::kind::call, body, options};
     request.blocks_thread = true;
     return start<task_result>(std::move(request)).get();

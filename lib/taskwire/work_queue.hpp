@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include <taskwire/blocking.hpp>
+#include <taskwire/body_view.hpp>
 #include <taskwire/client.hpp>
 #include <taskwire/detail/work_queue_core.hpp>
 #include <taskwire/task.hpp>
@@ -42,7 +43,7 @@ class work_queue {
 
     /// Completes with (error, std::string) when the broker has confirmed the task: its id.
     template <class Token = asio::use_awaitable_t<>>
-    auto submit(std::string_view body, const task_options& options = {}, Token&& token = {}) const {
+    auto submit(body_view body, const task_options& options = {}, Token&& token = {}) const {
         return detail::initiate<std::string>(
             handle_.core(), std::forward<Token>(token),
             [task = request{request::kind::submit, body, options}](
@@ -58,7 +59,7 @@ class work_queue {
     /// Submits a task, and completes with (error, task_result) when a worker with `--reply` has
     /// finished it. A task that has failed is a result, not an error.
     template <class Token = asio::use_awaitable_t<>>
-    auto call(std::string_view body, const task_options& options = {}, Token&& token = {}) const {
+    auto call(body_view body, const task_options& options = {}, Token&& token = {}) const {
         return detail::initiate<task_result>(
             handle_.core(), std::forward<Token>(token),
             [task = request{request::kind::call, body, options}](

@@ -3,6 +3,7 @@
 #include <system_error>
 
 #include <taskwire/constants.gen.hpp>
+#include <taskwire/enum_name.hpp>
 
 namespace taskwire {
 
@@ -74,6 +75,7 @@ enum class errc {
     drain_timed_out,
     dial_failed,
 };
+std::string_view name_of(detail::name_tag, errc value);
 
 /// Category of `errc`; messages are one clause without a full stop.
 const std::error_category& taskwire_category() noexcept;
@@ -85,7 +87,8 @@ std::error_code make_error_code(errc code) noexcept;
 
 namespace spec {
 std::error_code make_error_code(reply_code code) noexcept;
-}
+std::string_view name_of(detail::name_tag, reply_code value);
+} // namespace spec
 
 } // namespace taskwire
 

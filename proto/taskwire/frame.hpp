@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include <taskwire/endian.hpp>
+#include <taskwire/enum_name.hpp>
 #include <taskwire/error.hpp>
 #include <taskwire/types.hpp>
 
@@ -16,6 +17,7 @@ enum class frame_type : std::uint8_t {
     body = spec::frame_body,
     heartbeat = spec::frame_heartbeat,
 };
+std::string_view name_of(detail::name_tag, frame_type value);
 
 /// Bytes around a frame's payload: type, channel and size before it, the end octet behind.
 inline constexpr std::size_t frame_head_size = 7;

@@ -2,6 +2,7 @@
 
 #include <bit>
 #include <cmath>
+#include <utility>
 
 #include <taskwire/endian.hpp>
 
@@ -264,6 +265,12 @@ table_value::table_value(std::int32_t value)
 table_value::table_value(std::uint32_t value) : encoded_(fixed(field_kind::uint32, value)) {}
 table_value::table_value(std::int64_t value)
     : encoded_(fixed(field_kind::int64, static_cast<std::uint64_t>(value))) {}
+table_value::table_value(std::uint64_t value) : table_value(static_cast<std::int64_t>(value)) {
+    if (!std::in_range<std::int64_t>(value))
+        throw std::system_error{std::make_error_code(std::errc::value_too_large),
+                                "a table cannot carry " + std::to_string(value) +
+                                    "; send it as a string"};
+}
 table_value::table_value(float value)
     : encoded_(fixed(field_kind::float32, std::bit_cast<std::uint32_t>(value))) {
     if (!std::isfinite(value))

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <initializer_list>
 #include <iterator>
@@ -9,7 +11,9 @@
 #include <system_error>
 #include <type_traits>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/error.hpp>
+#include <taskwire/lifetime.hpp>
 #include <taskwire/types.hpp>
 
 namespace taskwire {
@@ -36,6 +40,7 @@ enum class field_kind : char {
     timestamp = 'T',
     none = 'V',
 };
+std::string_view name_of(detail::name_tag, field_kind value);
 
 /// How deep tables and arrays may nest unless an option says otherwise.
 inline constexpr std::size_t table_depth_max_default = 32;
@@ -60,7 +65,7 @@ class array_view;
 ///
 /// *Lifetimes*: a view into the bytes of its table.
 /// *Errors*: an accessor of the wrong kind returns nullopt.
-class field_value {
+class TASKWIRE_VIEW field_value {
   public:
     field_value(field_kind kind, std::string_view payload) : kind_(kind), payload_(payload) {}
 
@@ -79,6 +84,11 @@ class field_value {
     std::optional<timestamp> as_timestamp() const;
     std::optional<table_view> as_table() const;
     std::optional<array_view> as_array() const;
+    /// The value as a `T`; nullopt if it is of another kind, or does not fit. `T` is `bool`, an
+    /// integer or floating-point type, a duration (from milliseconds), `std::string`,
+    /// `std::string_view`, `decimal`, `timestamp`, `table_view` or `array_view`.
+    template <class T>
+    std::optional<T> as() const;
 
   private:
     field_kind kind_;
@@ -133,7 +143,7 @@ field_iterator<false>& field_iterator<false>::operator++();
 /// *Lifetimes*: it does not own the bytes.
 /// *Errors*: only `parse` can fail; a table_view that exists has been validated.
 /// *Source*: AMQP 0-9-1, 4.2.5.5 and the errata.
-class table_view {
+class TASKWIRE_VIEW table_view {
   public:
     using iterator = detail::field_iterator<true>;
 
@@ -157,6 +167,13 @@ class table_view {
 
     /// The first field of that name: duplicates are kept, in order.
     std::optional<field_value> find(std::string_view name) const;
+    /// The first field of that name as a `T`; nullopt if there is none, or `field_value::as` cannot
+    /// convert it. For example: `headers.get<int>("attempt").value_or(0)`.
+    template <class T>
+    std::optional<T> get(std::string_view name) const {
+        const auto value = find(name);
+        return value ? value->as<T>() : std::nullopt;
+    }
 
     /// Equal bytes: the same fields, of the same kinds, in the same order.
     friend bool operator==(table_view, table_view) = default;
@@ -166,7 +183,7 @@ class table_view {
 };
 
 /// A view of a field array in wire form. Only tables return one, so it is validated.
-class array_view {
+class TASKWIRE_VIEW array_view {
   public:
     using iterator = detail::field_iterator<false>;
 
@@ -181,14 +198,49 @@ class array_view {
     std::string_view bytes_;
 };
 
+template <class T>
+std::optional<T> field_value::as() const {
+    if constexpr (std::same_as<T, bool>) {
+        return as_bool();
+    } else if constexpr (std::integral<T>) {
+        const auto number = as_integer();
+        const bool fits = number && (std::is_signed_v<T> || *number >= 0) &&
+                          static_cast<std::int64_t>(static_cast<T>(*number)) == *number;
+        return fits ? std::optional{static_cast<T>(*number)} : std::nullopt;
+    } else if constexpr (std::floating_point<T>) {
+        if (const auto number = as_integer()) // some clients send 2.0 as an integer
+            return static_cast<T>(*number);
+        const auto number = as_double();
+        return number ? std::optional{static_cast<T>(*number)} : std::nullopt;
+    } else if constexpr (requires { typename T::period; }) {
+        const auto count = as_integer();
+        const std::chrono::milliseconds time{count.value_or(0)};
+        const std::chrono::duration<double> seconds = time;
+        const bool fits = count && T::min() < seconds && seconds < T::max();
+        return fits ? std::optional{std::chrono::duration_cast<T>(time)} : std::nullopt;
+    } else if constexpr (std::same_as<T, std::string_view> || std::same_as<T, std::string>) {
+        return std::optional<T>{as_string()};
+    } else if constexpr (std::same_as<T, decimal>) {
+        return as_decimal();
+    } else if constexpr (std::same_as<T, timestamp>) {
+        return as_timestamp();
+    } else if constexpr (std::same_as<T, table_view>) {
+        return as_table();
+    } else {
+        static_assert(std::same_as<T, array_view>,
+                      "a field can be read as bool, a number, a duration, std::string, "
+                      "std::string_view, decimal, timestamp, table_view or array_view");
+        return as_array();
+    }
+}
+
 class table;
 class array;
 
 /// A value to put into a table, already in wire form.
 ///
 /// *Errors*: throws std::system_error with errc::number_not_finite for NaN and infinity, which
-/// RabbitMQ refuses. 64-bit unsigned integers have no kind that every broker reads alike, so they
-/// do not convert.
+/// RabbitMQ refuses, and with std::errc::value_too_large for an unsigned integer from 2^63 on.
 class table_value {
   public:
     table_value(bool value);
@@ -202,7 +254,17 @@ class table_value {
     /// Whichever of `long` and `long long` is not std::int64_t.
     table_value(std::conditional_t<std::is_same_v<long, std::int64_t>, long long, long> value)
         : table_value(std::int64_t{value}) {}
-    table_value(std::uint64_t value) = delete;
+    /// Sent as signed: 64-bit unsigned integers have no kind that every broker reads alike.
+    table_value(std::uint64_t value);
+    /// Whichever of `unsigned long` and `unsigned long long` is not std::uint64_t.
+    table_value(std::conditional_t<std::is_same_v<unsigned long, std::uint64_t>, unsigned long long,
+                                   unsigned long>
+                    value)
+        : table_value(std::uint64_t{value}) {}
+    /// In milliseconds, rounded up: the unit of x-message-ttl, x-expires and x-consumer-timeout.
+    template <class Rep, class Period>
+    table_value(std::chrono::duration<Rep, Period> time)
+        : table_value(std::chrono::ceil<std::chrono::milliseconds>(time).count()) {}
     table_value(float value);
     table_value(double value);
     table_value(decimal value);
@@ -229,7 +291,7 @@ class table_value {
 ///
 /// Fields are appended and never reordered, so what a peer sent can be sent on unchanged.
 /// *Errors*: throws std::system_error with errc::string_too_long for a name above 255 bytes.
-class table {
+class TASKWIRE_OWNER table {
   public:
     struct item {
         std::string_view name;
@@ -239,6 +301,12 @@ class table {
     table() = default;
     table(std::initializer_list<item> items);
     explicit table(table_view fields) : bytes_(fields.bytes()) {}
+    /// Copies the fields. It is a template so that `= {}` means the empty table.
+    template <std::same_as<table_view> View>
+    table& operator=(View fields) {
+        bytes_ = fields.bytes();
+        return *this;
+    }
     /// What can be read of a table that `table_view::parse` refuses. A value that nests too deep,
     /// or is broken inside, becomes a byte array with the same bytes; a field that has no end is
     /// left out, with all behind it.
@@ -250,9 +318,16 @@ class table {
     table& erase(std::string_view name);
 
     bool empty() const { return bytes_.empty(); }
-    table_view view() const { return table_view::of_validated(bytes_); }
-    operator table_view() const { return view(); }
-    std::optional<field_value> find(std::string_view name) const { return view().find(name); }
+    table_view view() const TASKWIRE_LIFETIMEBOUND { return table_view::of_validated(bytes_); }
+    operator table_view() const TASKWIRE_LIFETIMEBOUND { return view(); }
+    std::optional<field_value> find(std::string_view name) const TASKWIRE_LIFETIMEBOUND {
+        return view().find(name);
+    }
+    /// See `table_view::get`.
+    template <class T>
+    std::optional<T> get(std::string_view name) const {
+        return view().get<T>(name);
+    }
 
     friend bool operator==(const table&, const table&) = default;
 
@@ -261,13 +336,13 @@ class table {
 };
 
 /// A field array that owns its bytes.
-class array {
+class TASKWIRE_OWNER array {
   public:
     array() = default;
     array(std::initializer_list<table_value> values);
 
     array& append(const table_value& value);
-    array_view view() const { return array_view{bytes_}; }
+    array_view view() const TASKWIRE_LIFETIMEBOUND { return array_view{bytes_}; }
 
   private:
     std::string bytes_;

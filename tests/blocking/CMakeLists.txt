@@ -4,7 +4,7 @@ if(NOT TARGET taskwire_client)
 endif()
 
 add_executable(blocking_test broker_test.cpp credentials_test.cpp process_test.cpp scripted_test.cpp
-    work_queue_scripted_test.cpp work_queue_test.cpp writes_test.cpp)
+    stderr_test.cpp work_queue_scripted_test.cpp work_queue_test.cpp writes_test.cpp)
 target_link_libraries(blocking_test PRIVATE taskwire_test_main taskwire_scripted_server)
 taskwire_add_test(blocking.scripted fast CERTIFICATES COMMAND blocking_test --test-suite=scripted)
 if(NOT WIN32)
@@ -33,6 +33,7 @@ if(TARGET taskwire_example_blocking_worker)
         COMMAND ${with_url} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
             $<TARGET_FILE_DIR:taskwire_example_blocking_worker>
         PROGRAMS taskwire_example_blocking_new_task taskwire_example_blocking_importer
+            taskwire_example_forward
         PROPERTIES RESOURCE_LOCK task_queue)
 endif()
 

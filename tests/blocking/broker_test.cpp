@@ -144,6 +144,57 @@ TEST_CASE_FIXTURE(with_queue, "an RPC call returns its reply, or says why there 
           reply_code::no_route);
 }
 
+TEST_CASE_FIXTURE(with_queue, "reply answers a call and acknowledges its request") {
+    const auto requests = client.open_consumer(queue);
+    const auto rpc = client.open_rpc_client();
+    auto calling = aside([&] { return rpc.call({.routing_key = queue}, {}, "12"); });
+    const auto request = requests.next().value();
+    CHECK(requests.reply(request, "144", {.content_type = "text/plain"}).confirmed());
+    const auto answer = calling.get();
+    CHECK(answer.body() == "144");
+    CHECK(answer.properties().content_type == "text/plain");
+    CHECK(requests.reply(request, "again").code() == errc::stale_delivery);
+
+    put("no reply_to");
+    CHECK(requests.reply(requests.next().value(), {}).text() == "the request has no reply_to");
+    requests.close();
+    CHECK(get().empty);
+}
+
+TEST_CASE_FIXTURE(with_queue, "a reply that the broker refuses fails only its own call") {
+    const auto requests = client.open_consumer(queue);
+    const auto rpc = client.open_rpc_client();
+    const auto call = [&] { return rpc.call({.routing_key = queue}, {}, ""); };
+    auto failing = aside([&] { return thrown_by(call); });
+    CHECK(requests.reply(requests.next().value(), "", {.expiration = "soon"}).status() == kind::refused);
+    const auto failure = failing.get();
+    CHECK(failure.code() == errc::call_failed);
+    CHECK(says(failure, "invalid expiration"));
+    auto calling = aside(call);
+    const auto request = requests.next().value();
+    CHECK_FALSE(request.redelivered());
+    requests.reply(request, "fine");
+    CHECK(calling.get().body() == "fine");
+}
+
+TEST_CASE_FIXTURE(with_queue, "a message for a missing exchange is refused") {
+    const auto outcome = publisher.publish({.exchange = "blocking.absent"}, {}, {});
+    CHECK(outcome.status() == kind::refused);
+    CHECK(outcome.code() == reply_code::not_found);
+    put("fine");
+}
+
+TEST_CASE_FIXTURE(with_queue, "bytes and properties that were built from temporaries arrive") {
+    message_properties properties;
+    properties.message_id = "order-" + std::to_string(1'234'567'890'123);
+    properties.headers = table{{"customer", 7}};
+    const std::vector<std::uint8_t> bytes{0, 1, 255};
+    REQUIRE(publisher.publish({.routing_key = queue}, properties, bytes).confirmed());
+    const auto received = get();
+    CHECK(message_properties{received.message} == properties);
+    CHECK(std::ranges::equal(received.message.body_bytes(), bytes));
+}
+
 TEST_CASE("handles keep their client open, and may end in any thread") {
     std::optional<with_queue> first{std::in_place};
     auto consumer = first->client.open_consumer(first->queue);

@@ -61,6 +61,16 @@ class Examples(unittest.TestCase):
         run("new_task")
         self.assertEqual(self.take("task_queue", 1), ["hello"])
 
+    def test_forward_keeps_the_properties_and_counts_the_hop(self):
+        self.assertIn((LIB / "examples" / "forward.cpp").read_text(), (LIB / "docs" / "messages.md").read_text())
+        self.channel.basic_publish("", self.queue("inbox"), "text",
+                                   pika.BasicProperties(message_id="id", headers={"hops": 1, "own": "x"}))
+        self.queue("outbox")
+        self.assertEqual(subprocess.check_output([PROGRAMS / "forward"], timeout=PATIENCE_S), b"confirmed\n")
+        _, properties, body = self.channel.basic_get("outbox", auto_ack=True)
+        self.assertEqual((properties.message_id, properties.type, properties.headers, body),
+                         ("id", "hop-2", {"hops": 2, "own": "x"}, b"text"))
+
     def test_the_importer_keeps_the_order(self):
         queue, lines = self.queue(), [str(each) for each in range(3000)]
         self.assertEqual(run("importer", queue, lines=lines), (0, "3000 of 3000 confirmed\n", ""))

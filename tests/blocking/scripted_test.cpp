@@ -364,6 +364,22 @@ TEST_CASE("a new secret reaches the broker") {
     renewing.get();
 }
 
+TEST_CASE("a request whose reply is not confirmed in time goes back to its queue") {
+    played pair;
+    const auto requests = pair.open_consumer();
+    pair.far.send_message(1, basic::deliver{"c", 1, false, "", "q"},
+                          {.correlation_id = "7", .reply_to = "answers"}, "");
+    const auto request = requests.next().value();
+    auto replying = aside([&] { return requests.reply(request, "late", {}, 500ms); });
+    played::accept_publisher(pair.far);
+    const auto reply = pair.far.expect_message();
+    CHECK(reply.method->routing_key == "answers");
+    CHECK(reply.properties().correlation_id == "7");
+    CHECK(replying.get().status() == kind::unknown);
+    CHECK(pair.far.expect<basic::reject>()->requeue);
+    pair.far.send(reply.channel, basic::ack{1});
+}
+
 TEST_SUITE_END();
 
 } // namespace taskwire::test

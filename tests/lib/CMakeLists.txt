@@ -21,6 +21,7 @@ add_executable(client_test
     client_publisher_test.cpp
     client_refusal_test.cpp
     client_test.cpp
+    client_waiting_test.cpp
     connect_test.cpp
     consumer_cancel_test.cpp
     consumer_closing_test.cpp
@@ -44,9 +45,25 @@ foreach(suite IN ITEMS cancel channel client connect consumer login loss publish
     taskwire_add_test(lib.${suite} fast CERTIFICATES COMMAND client_test --test-suite=${suite})
 endforeach()
 
+add_executable(values_test values_test.cpp)
+target_link_libraries(values_test PRIVATE taskwire_test_main taskwire_client)
+target_compile_definitions(values_test PRIVATE PROJECT_VERSION="${PROJECT_VERSION}")
+taskwire_add_test(lib.values fast COMMAND values_test)
+
 if(TASKWIRE_LIBRARY_TESTS_ONLY)
     return()
 endif()
+
+set(include_folders ${PROJECT_SOURCE_DIR}/proto ${PROJECT_SOURCE_DIR}/lib)
+file(GLOB_RECURSE library_headers ${PROJECT_SOURCE_DIR}/proto/*.hpp ${PROJECT_SOURCE_DIR}/lib/*.hpp)
+add_custom_command(OUTPUT enum_names.cpp
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/enum_names.py enum_names.cpp ${include_folders}
+    DEPENDS enum_names.py ${library_headers})
+target_sources(values_test PRIVATE enum_names.cpp)
+
+list(TRANSFORM include_folders PREPEND -I)
+taskwire_add_test(lib.dangling-views extra COMMAND clang++-19 -std=c++20 -fsyntax-only
+    -Xclang -verify ${include_folders} ${CMAKE_CURRENT_SOURCE_DIR}/dangling_views.cpp)
 
 # Hostile servers. The test counts memory, so it replaces operator new.
 add_executable(hostile_test

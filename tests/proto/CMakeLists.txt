@@ -7,7 +7,7 @@ function(taskwire_proto_test name)
 endfunction()
 
 find_package(Threads REQUIRED)
-taskwire_proto_test(table table_test.cpp table_depth_test.cpp)
+taskwire_proto_test(table table_test.cpp table_conversion_test.cpp table_depth_test.cpp)
 target_link_libraries(test_proto_table PRIVATE Threads::Threads)
 taskwire_proto_test(wire wire_test.cpp properties_test.cpp frame_test.cpp error_test.cpp
     printable_test.cpp)

@@ -51,6 +51,40 @@ TEST_CASE("publish_again: not after an error of the channel, which one of them m
     CHECK(with.sent() == words{"1"}); // the first time
 }
 
+TEST_CASE("a message that the broker rejects is refused if it was alone and sent once") {
+    for (const auto code :
+         {reply_code::not_found, reply_code::access_refused, reply_code::precondition_failed}) {
+        const auto rejection = blamed(code, "no");
+        publishing with{again()};
+        with.publish("alone");
+        with.lose_channel(rejection);
+        CHECK(with.ended() == words{"alone refused"});
+
+        with.open();
+        with.publish("1");
+        with.publish("2");
+        with.lose_channel(rejection);
+        CHECK(with.ended() == words{"1 unknown", "2 unknown"});
+
+        with.open();
+        with.publish("twice");
+        with.lose();
+        with.open();
+        with.lose_channel(rejection);
+        CHECK(with.ended() == words{"twice unknown"});
+    }
+}
+
+TEST_CASE("a lone message stays unknown if the broker's error is not about it") {
+    for (const auto& reason : {blamed(reply_code::internal_error, "INTERNAL_ERROR"),
+                               blamed(reply_code::access_refused, "the token has expired")}) {
+        publishing with;
+        with.publish("alone");
+        with.lose_channel(reason);
+        CHECK(with.ended() == words{"alone unknown"});
+    }
+}
+
 TEST_CASE("what the broker blames by name is refused, the others go on") {
     auto options = again();
     options.unconfirmed_count_max = 4;

@@ -240,3 +240,95 @@ TEST_CASE("an entry whose queue is only away is not set aside when the connectio
                                          true, q::declare::id}));
     CHECK(d.replay().size() == 1);
 }
+
+namespace {
+
+close_reason not_found(const std::string& entity) {
+    return {reply_code::not_found, "NOT_FOUND - no " + entity + " in vhost '/'", true, q::bind::id};
+}
+
+/// Answers the next steps with success, and refuses the one after them.
+void refuse_after(topology& record, int success_count, const close_reason& reason) {
+    for (; success_count > 0; --success_count) {
+        REQUIRE(record.next_step());
+        record.step_succeeded(encode_method(q::declare_ok{.queue = "amq.gen-1"}).arguments);
+    }
+    REQUIRE(record.next_step());
+    record.step_failed(reason);
+}
+
+} // namespace
+
+TEST_CASE("exchanges that vanish during a replay are declared again, with their bindings") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "outer", .auto_delete = true});
+    d.note(x::declare{.exchange = "inner", .auto_delete = true});
+    d.note(x::bind{.destination = "inner", .source = "outer"});
+    d.note(q::declare{.exclusive = true});
+    d.note(q::bind{.queue = "amq.gen-1", .exchange = "inner"});
+    const auto all = d.replay();
+    d.record.begin_replay(/*is_last=*/true);
+    refuse_after(d.record, 4, not_found("exchange 'inner'"));
+    refuse_after(d.record, 1, not_found("exchange 'outer'"));
+    CHECK(d.go_on() == lines{all[0], all[2], all[4]});
+    CHECK(d.record.replay().restored == 5);
+    CHECK(d.record.replay().failures.empty());
+
+    d.record.begin_replay();
+    refuse_after(d.record, 2, not_found("exchange 'inner'"));
+    CHECK(d.go_on() == lines{all[1], all[2], all[3], all[4]});
+}
+
+TEST_CASE("an exchange that vanishes while its queue is locked is declared again by the retry") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "news", .auto_delete = true});
+    d.note(q::declare{.queue = "mine", .exclusive = true});
+    d.note(q::bind{.queue = "mine", .exchange = "news"});
+    const auto all = d.replay();
+    d.replay({{all[1], locked}});
+    d.record.begin_retry(false);
+    refuse_after(d.record, 1, not_found("exchange 'news'"));
+    CHECK(d.go_on() == lines{all[0], all[2]});
+    CHECK(d.record.is_complete());
+}
+
+TEST_CASE("a queue that a binding or a consumer finds missing is declared again") {
+    refusing_topology d;
+    d.note(q::declare{.queue = "mine", .auto_delete = true});
+    d.note(q::bind{"mine", "in", "1", {}});
+    d.note(q::bind{"mine", "in", "2", {}});
+    const auto all = d.replay();
+    d.record.begin_replay();
+    refuse_after(d.record, 2, not_found("queue 'mine'"));
+    CHECK(d.go_on() == all);
+
+    CHECK_FALSE(d.record.consumer_refused("foreign", not_found("queue 'foreign'")));
+    CHECK_FALSE(d.record.consumer_refused("mine", node_down));
+    for (int consumer = 0; consumer < 10; ++consumer) // they share one repeat
+        CHECK(d.record.consumer_refused("mine", not_found("queue 'mine'")));
+    CHECK(d.go_on() == all);
+    CHECK(d.record.replay().restored == 3);
+}
+
+TEST_CASE("a binding that was recorded before its exchange waits for the declaration") {
+    refusing_topology d;
+    d.note(q::bind{"jobs", "late", "1", {}});
+    d.note(x::declare{.exchange = "late"});
+    const auto all = d.replay();
+    d.record.begin_replay();
+    refuse_after(d.record, 0, no_exchange);
+    CHECK(d.go_on() == lines{all[1], all[0]});
+}
+
+TEST_CASE("an entity that keeps vanishing, or cannot be declared, is given up") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "late"});
+    d.note(q::bind{"jobs", "late", "1", {}});
+    const auto all = d.replay();
+    CHECK(d.replay({{all[1], no_exchange}}).size() == 12);
+    CHECK(texts_of(d.record.replay().failures) == lines{all[1]});
+
+    const close_reason forbidden{reply_code::access_refused, "ACCESS_REFUSED", true, x::declare::id};
+    CHECK(d.replay({{all[0], forbidden}, {all[1], no_exchange}}) == all);
+    CHECK(texts_of(d.record.replay().failures) == all);
+}

@@ -37,7 +37,8 @@ std::uint64_t seconds_since_1970() {
 /// True if the same will happen to the next task.
 bool concerns_all(const publish_outcome& outcome) {
     return outcome.what() != publish_outcome::kind::refused ||
-           outcome.code() == reply_code::access_refused || outcome.code() == errc::channel_closed;
+           outcome.code() == errc::channel_closed ||
+           (outcome.code().category() == reply_category() && !refused_size(outcome.text()));
 }
 
 } // namespace

@@ -29,7 +29,12 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
         return core().options().no_ack && (is_cancelled || core().has_ended());
     }
 
+    /// The publisher for `reply`, opened on first use.
+    publisher reply_publisher(timeout within);
+
     bool is_cancelled = false;
+    blocking::client owner;
+    publisher replies; ///< guarded by the loop's lock
 };
 
 struct rpc_client::state : detail::blocking_member<detail::rpc_core> {

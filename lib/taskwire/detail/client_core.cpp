@@ -41,6 +41,7 @@ void client_core::abandon() {
     state_ = state::ended;
     opened_.abandon();
     close_waiters_.abandon();
+    const auto requests = std::exchange(waiting_requests_, {});
     const auto publishers = std::exchange(publishers_, {});
     const auto consumers = std::exchange(consumers_, {});
     for (const auto& [id, each] : publishers)
@@ -56,7 +57,8 @@ client_core::client_core(std::shared_ptr<completion_queue> queue, client_options
       host_(host),
       secret_(options_.connect.protocol.credentials.password),
       recovery_(make_recovery(options_)),
-      timer_(queue_->get_strand()) {
+      timer_(queue_->get_strand()),
+      request_timer_(queue_->get_strand()) {
     queue_->records().configure(options_.connect);
 }
 
@@ -98,7 +100,8 @@ void client_core::on_attempted(const failure& result) {
     if (!what || what.code == errc::login_refused)
         secret_.end_login(!what);
     if (what) {
-        last_fault_ = what;
+        if (!has_ended()) // else we have ended the attempt
+            last_fault_ = what;
         return drive(
             recovery_event::connect_failed{reason_of(what), is_verification_failure(what.code)});
     }
@@ -162,6 +165,7 @@ void client_core::on_action(const recovery_action::done& action) {
         tell(client_event::completed{report_.restored, report_.consumers,
                                      std::move(report_.failures), std::move(report_.renamed)});
     opened_.complete_all({});
+    send_waiting_requests();
 }
 
 /// From then on the report is about what is refused for now.
@@ -194,6 +198,7 @@ void client_core::on_action(const recovery_action::give_up& action) {
     getters_.clear();
     if (session_)
         session_->close(0, {});
+    fail_waiting_requests(never, why);
     end_all(publishers_, why);
     end_all(consumers_, why);
     opened_.complete_all(why);
@@ -311,6 +316,8 @@ void client_core::cancel(operation_id operation) {
             drive(recovery_event::stop{});
         return;
     }
+    if (cancel_waiting_request(operation))
+        return;
     const auto cancel_opening = [&](auto& members) {
         for (auto& [id, each] : members)
             if (each.opened && each.operation == operation) {

@@ -44,6 +44,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     /// The last read or write on the open connection; `time_point::min()` if there is none.
     time_point last_traffic_at() const;
     std::uint64_t loss_count() const { return loss_count_; }
+    /// Why the last attempt of the present outage has failed, if one has.
+    const failure& last_fault() const { return last_fault_; }
     void queue_name(std::string_view declared, callback<const failure&, std::string> done) const;
 
     /// Connects; calls back once, when everything is ready or recovery has given up.
@@ -103,6 +105,14 @@ class client_core : public std::enable_shared_from_this<client_core> {
         std::size_t under_way = 0;
     };
 
+    /// A request that waits for the connection; see `client_options::request_wait`.
+    struct waiting_request {
+        proto::encoded_method method;
+        operation_id operation = 0;
+        reply_callback done;
+        time_point deadline;
+    };
+
     // client_core.cpp: what recovery asks for
     /// The pointer that handlers of its loops hold.
     std::shared_ptr<client_core> running() { return loops_.hold(*this); }
@@ -128,6 +138,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     void send_step(std::shared_ptr<channel_core> on);
     void note_topology();
     void restore_members();
+    void restore_consumers_again();
+    void bind_members(const std::vector<member_id>& publishers);
     void restore_next_consumer();
     void restored_one();
     void bind_publisher(member_id which, bool is_restored);
@@ -148,8 +160,15 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     // client_reporting.cpp
     void tell(any_client_event event);
+    void print_if_unobserved(std::string_view line) const;
+    void warn_of_qos();
 
     // client_requests.cpp
+    void send_request(proto::encoded_method method, operation_id operation, reply_callback done);
+    void send_waiting_requests();
+    void fail_waiting_requests(time_point due_by, const failure& reason);
+    bool cancel_waiting_request(operation_id operation);
+    void watch_waiting_requests();
     void with_channel(operation_id operation, channel_callback use);
     void put_aside(const std::shared_ptr<channel_core>& used, bool is_sound);
     void leave(const std::shared_ptr<channel_core>& used);
@@ -165,6 +184,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     proto::recovery recovery_;
     proto::topology topology_;
     asio::steady_timer timer_;
+    asio::steady_timer request_timer_;
     loops<client_core> loops_;
 
     std::shared_ptr<session> session_;
@@ -173,15 +193,18 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::map<member_id, member<publisher_core>> publishers_; ///< in the order of opening
     std::map<member_id, member<consumer_core>> consumers_;
     member_id next_member_ = 1;
+    std::deque<waiting_request> waiting_requests_;
+    bool has_warned_of_qos_ = false;
 
     std::size_t endpoint_ = 0; ///< of the present or last attempt
     failure last_fault_;       ///< of the present outage
     time_point lost_at_{};
     std::uint64_t loss_count_ = 0;
-    proto::recovery_action::replay replay_; ///< the present or last one
-    std::size_t restoring_ = 0;             ///< members still to be bound
-    std::deque<member_id> consumers_due_;   ///< of those, what begins next
-    std::set<member_id> consumers_put_off_; ///< until the next replay
+    proto::recovery_action::replay replay_;       ///< the present or last one
+    std::size_t restoring_ = 0;                   ///< members still to be bound
+    std::deque<member_id> consumers_due_;         ///< of those, what begins next
+    std::set<member_id> consumers_put_off_;       ///< until the next replay
+    std::set<member_id> consumers_without_queue_; ///< until this replay has declared it again
     /// The broker has closed the last connection for them, since their queues are away: they begin
     /// after all others.
     std::map<member_id, close_reason> consumers_away_;

@@ -1,7 +1,10 @@
 // The part of client_core that tells a program what has happened.
 #include <taskwire/detail/client_core.hpp>
 
+#include <cstdio>
+
 #include <taskwire/detail/session.hpp>
+#include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -28,11 +31,46 @@ void log_event(completion_queue& to, const client_event::completed& event) {
     log_refusals(to, log_level::error, "not restored: ", event.failures);
 }
 
+/// What an event reports as given up, in one line; empty if nothing is.
+template <class Event>
+std::string summarize_failures(const Event& event) {
+    if constexpr (requires { event.failures; }) {
+        if (!event.failures.empty()) {
+            const auto& first = event.failures.front();
+            const auto other_count = event.failures.size() - 1;
+            return "not restored after a reconnect: " + first.what + ": " + describe(first.why) +
+                   (other_count == 0 ? "" : " (and " + std::to_string(other_count) + " more)");
+        }
+    }
+    return {};
+}
+
 } // namespace
+
+/// For problems that no call reports: a program without callbacks would never learn of them.
+void client_core::print_if_unobserved(std::string_view line) const {
+    if (!line.empty() && !options_.on_event && !options_.connect.on_log)
+        (void)std::fputs(("taskwire: " + printable(line) + '\n').c_str(), stderr);
+}
+
+void client_core::warn_of_qos() {
+    constexpr std::string_view warning =
+        "basic.qos through client.request has no effect, because each consumer has its own "
+        "channel; set consumer_options::prefetch_count instead";
+    if (std::exchange(has_warned_of_qos_, true))
+        return;
+    log(*queue_, log_level::warning, warning);
+    print_if_unobserved(warning);
+}
 
 /// Queued with the completions: deliveries of the lost connection may still be among them.
 void client_core::tell(any_client_event event) {
-    std::visit([this](const auto& each) { log_event(*queue_, each); }, event);
+    std::visit(
+        [this](const auto& each) {
+            log_event(*queue_, each);
+            print_if_unobserved(summarize_failures(each));
+        },
+        event);
     if (options_.on_event)
         queue_->push([self = shared_from_this(), event = std::move(event)] {
             self->options_.on_event(event);

@@ -48,6 +48,56 @@ void client_core::leave(const std::shared_ptr<channel_core>& used) {
 
 void client_core::request(proto::encoded_method method, operation_id operation,
                           reply_callback done) {
+    if (method.id == spec::basic::qos::id)
+        warn_of_qos();
+    const bool is_restored = is_connected() && recovery_.is_established();
+    if (is_restored || has_ended() || options_.request_wait.count() <= 0)
+        return send_request(std::move(method), operation, std::move(done));
+    waiting_requests_.push_back(
+        {std::move(method), operation, std::move(done), deadline_after(options_.request_wait)});
+    if (waiting_requests_.size() == 1)
+        watch_waiting_requests();
+}
+
+void client_core::send_waiting_requests() {
+    request_timer_.cancel();
+    for (auto& request : std::exchange(waiting_requests_, {}))
+        send_request(std::move(request.method), request.operation, std::move(request.done));
+}
+
+/// Deadlines ascend, since all requests wait equally long.
+void client_core::fail_waiting_requests(time_point due_by, const failure& reason) {
+    while (!waiting_requests_.empty() && waiting_requests_.front().deadline <= due_by) {
+        auto done = std::move(waiting_requests_.front().done);
+        waiting_requests_.pop_front();
+        done(reason, nullptr);
+    }
+    watch_waiting_requests();
+}
+
+bool client_core::cancel_waiting_request(operation_id operation) {
+    const auto found = std::ranges::find(waiting_requests_, operation, &waiting_request::operation);
+    if (found == waiting_requests_.end())
+        return false;
+    auto done = std::move(found->done);
+    waiting_requests_.erase(found);
+    done({make_error_code(asio::error::operation_aborted)}, nullptr);
+    return true;
+}
+
+void client_core::watch_waiting_requests() {
+    request_timer_.cancel();
+    if (waiting_requests_.empty())
+        return;
+    request_timer_.expires_at(waiting_requests_.front().deadline);
+    request_timer_.async_wait([self = running()](std::error_code stopped) {
+        if (!stopped)
+            self->fail_waiting_requests(now(), self->not_connected());
+    });
+}
+
+void client_core::send_request(proto::encoded_method method, operation_id operation,
+                               reply_callback done) {
     method = topology_.with_present_name(std::move(method));
     if (method.id == spec::basic::get::id)
         return get(std::move(method), operation, std::move(done));

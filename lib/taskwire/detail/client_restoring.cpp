@@ -30,11 +30,20 @@ std::string describe_step(const proto::encoded_method& step) {
     return line(bind.destination, bind.source);
 }
 
+/// Declarations come before consumers in a report, since they may be the cause.
+void prepend(std::vector<client_event::recovered::failure>& report,
+             const std::vector<proto::topology::failure>& steps) {
+    auto position = report.begin();
+    for (const auto& step : steps)
+        position = report.insert(position, {describe_step(step.method), step.why}) + 1;
+}
+
 } // namespace
 
 // --- exchanges, queues, bindings
 
 void client_core::restore_topology() {
+    consumers_without_queue_.clear();
     if (replay_.only_refused)
         topology_.begin_retry(replay_.is_last);
     else
@@ -45,11 +54,9 @@ void client_core::restore_topology() {
 void client_core::note_topology() {
     const auto& replay = topology_.replay();
     report_.restored += replay.restored;
-    for (const auto& each : replay.failures)
-        report_.failures.push_back({describe_step(each.method), each.why});
+    prepend(report_.failures, replay.failures);
     if (!replay_.only_refused)
-        for (const auto& each : replay.put_off)
-            report_.refused_for_now.push_back({describe_step(each.method), each.why});
+        prepend(report_.refused_for_now, replay.put_off);
     for (const auto& each : replay.renamings)
         report_.renamed.push_back({each.old_name, each.new_name});
 }
@@ -73,10 +80,9 @@ bool client_core::is_session_at_fault(const failure& what, asked whom) {
 void client_core::send_step(std::shared_ptr<channel_core> on) {
     auto step = topology_.next_step();
     if (!step) {
-        note_topology();
         if (on)
             on->release();
-        return restore_members();
+        return consumers_without_queue_.empty() ? restore_members() : restore_consumers_again();
     }
     if (!on)
         return open_channel(0, [self = shared_from_this(), of = session_](
@@ -135,6 +141,23 @@ void client_core::restore_members() {
         else
             consumers_due_.push_back(id);
     }
+    bind_members(publishers);
+}
+
+/// Their queues had vanished, and have been declared again.
+void client_core::restore_consumers_again() {
+    for (const auto id : std::exchange(consumers_without_queue_, {})) {
+        const auto found = consumers_.find(id);
+        if (found != consumers_.end() && topology_.is_put_off(found->second.core->queue_name()))
+            consumers_put_off_.insert(id);
+        else
+            consumers_due_.push_back(id);
+    }
+    bind_members({});
+}
+
+/// Binds these publishers and the consumers that are due.
+void client_core::bind_members(const std::vector<member_id>& publishers) {
     restoring_ = publishers.size() + consumers_due_.size() + 1;
     for (const auto id : publishers)
         bind_publisher(id, true);
@@ -156,8 +179,12 @@ void client_core::restore_next_consumer() {
 void client_core::restored_one() {
     if (restoring_ == 0)
         return;
-    if (--restoring_ == 0)
-        drive(recovery_event::replayed{topology_.is_complete() && consumers_put_off_.empty()});
+    if (restoring_ == 1 && !consumers_without_queue_.empty())
+        return send_step(nullptr); // `restoring_` stays above 0, so new members are still bound
+    if (--restoring_ != 0)
+        return;
+    note_topology();
+    drive(recovery_event::replayed{topology_.is_complete() && consumers_put_off_.empty()});
 }
 
 /// May a member be bound now? If not, it waits for `restore_members`.
@@ -296,11 +323,17 @@ void client_core::on_consumer_started(member_id which, const std::shared_ptr<cha
         opened(what, what ? nullptr : core);
 }
 
-/// What the broker refuses for a while costs no consumer that was there before.
+/// What the broker refuses for a while costs no consumer that was there before. Nor does a recorded
+/// queue that the broker has deleted during the replay.
 bool client_core::put_off(member_id which, const failure& what) {
     const auto found = consumers_.find(which);
-    if (found == consumers_.end() || replay_.is_last || !what.reason ||
-        !proto::may_pass_when_restoring(*what.reason))
+    if (found == consumers_.end() || !what.reason)
+        return false;
+    if (topology_.consumer_refused(found->second.core->queue_name(), *what.reason)) {
+        consumers_without_queue_.insert(which);
+        return true;
+    }
+    if (replay_.is_last || !proto::may_pass_when_restoring(*what.reason))
         return false;
     consumers_put_off_.insert(which);
     if (!replay_.only_refused)

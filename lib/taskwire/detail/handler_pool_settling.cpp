@@ -1,6 +1,7 @@
 // The part of handler_pool that replies to deliveries and settles them. One message must cost at
 // most itself: it neither blocks those behind it nor closes the channel over and over.
 #include <taskwire/detail/handler_pool.hpp>
+#include <taskwire/detail/rpc_reply.hpp>
 
 #include <algorithm>
 
@@ -12,18 +13,10 @@
 namespace taskwire::detail {
 namespace {
 
-/// Of an exception's text in a reply, which must fit the smallest frame. Units: bytes.
-constexpr std::size_t error_text_max = 1'024;
 /// Well below the 30 minutes within which RabbitMQ expects an acknowledgement.
 constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
 /// A shorter deferral would be over before the broker has sent the next message.
 constexpr std::chrono::milliseconds deferral_min{10};
-
-response error_response(std::string_view why) {
-    response result;
-    result.headers.append(call_error_header, why.substr(0, error_text_max));
-    return result;
-}
 
 /// Never mandatory: what that means for a direct reply differs from RabbitMQ 4.2 on. A closed
 /// channel is no failure: the request comes again.
@@ -211,14 +204,10 @@ void handler_pool::note_closed(const close_reason& why) {
 
 /// If a reply makes the broker close the channel or the connection, its request comes again. To
 /// settle it first breaks that cycle, but a loss in between would lose the reply. So this needs a
-/// suspicion, or a direct reply, which is at-most-once anyway. For those the bound holds across
-/// restarts: RabbitMQ 3.10 closes the connection for a direct reply-to name that it cannot decode.
-/// *Source*: RabbitMQ 3.10, rabbit_direct_reply_to.erl, decode_reply_to_v2.
+/// suspicion, or a direct reply, for which the bound holds across restarts.
 bool handler_pool::settles_before_reply(const delivery& task) const {
-    if (!task.redelivered())
-        return false;
-    const auto reply_to = task.properties().reply_to;
-    return reply_to && (suspects_replies_ || reply_to->starts_with("amq.rabbitmq.reply-to."));
+    return is_repeated_direct_request(task) ||
+           (suspects_replies_ && task.redelivered() && task.properties().reply_to);
 }
 
 /// On the consumer's channel, so that the broker takes the two in order.

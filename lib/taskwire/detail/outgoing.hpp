@@ -8,6 +8,7 @@
 #include <type_traits>
 #include <utility>
 
+#include <taskwire/body_view.hpp>
 #include <taskwire/proto/buffers.hpp>
 #include <taskwire/proto/encoded_method.hpp>
 #include <taskwire/proto/message_head.hpp>
@@ -23,6 +24,10 @@ class offered_body {
         if constexpr (std::same_as<Body, std::string>)
             given_ = &body;
     }
+    template <byte_range Body>
+        requires(!std::constructible_from<std::string_view, Body&> &&
+                 !std::constructible_from<std::string, Body>)
+    explicit offered_body(Body&& body) : bytes_(body_view{body}) {}
     /// Whatever else converts to a string, such as a path. `converted` lives as long as the call.
     template <class Body>
         requires(!std::constructible_from<std::string_view, Body&> &&

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/frame.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/ledger.hpp>
@@ -81,6 +82,7 @@ struct pending_request {
 
 /// What a channel promises for publishes and acknowledgements. Any mode but `plain` is final.
 enum class channel_mode { plain, confirm, transaction };
+std::string_view name_of(taskwire::detail::name_tag, channel_mode value);
 
 /// All that the machine knows of one channel.
 class channel {

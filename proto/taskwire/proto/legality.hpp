@@ -3,6 +3,7 @@
 #include <array>
 #include <span>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/spec.gen.hpp>
 
 /// Which method a server may send when. The one place where this is written down.
@@ -17,6 +18,7 @@ enum class connection_state {
     closing, ///< connection.close sent, connection.close-ok is due
     closed,
 };
+std::string_view name_of(taskwire::detail::name_tag, connection_state value);
 
 /// The state of a channel.
 enum class channel_state {
@@ -28,6 +30,7 @@ enum class channel_state {
     dying,   ///< ended; its last events are still to be polled
     closed,  ///< the number can be used again
 };
+std::string_view name_of(taskwire::detail::name_tag, channel_state value);
 
 enum class legality {
     legal,
@@ -35,6 +38,7 @@ enum class legality {
     command_invalid, ///< 503: not in this state, or never from a server
     channel_error,   ///< 504: not on such a channel
 };
+std::string_view name_of(taskwire::detail::name_tag, legality value);
 
 namespace detail {
 

@@ -1,4 +1,5 @@
 #include <taskwire/proto/publish_window.hpp>
+#include <taskwire/proto/refusal.hpp>
 
 #include <algorithm>
 #include <bit>
@@ -15,9 +16,10 @@ namespace {
 /// Which messages in flight the broker blames for a loss.
 enum class blamed {
     nobody,
-    immediate,   ///< those with that flag, which brokers do not support any more
-    too_large,   ///< those above its limit
-    one_of_them, ///< but it is not known which
+    immediate,    ///< those with that flag, which brokers do not support any more
+    too_large,    ///< those above its limit
+    the_only_one, ///< there was no other, and no earlier attempt can have delivered it
+    one_of_them,  ///< but it is not known which
 };
 
 struct verdict {
@@ -42,9 +44,17 @@ std::optional<std::size_t> size_max_in(std::string_view text) {
     return fault == std::errc{} && rest == end ? std::optional{result} : std::nullopt;
 }
 
+/// Did the broker reject a publish before routing it? It checks the exchange (404), the permissions
+/// (403) and the properties (406) first. An expired token is no fault of the message.
+/// Source: RabbitMQ 3.10 to 4.3, rabbit_channel.erl, handle_method of basic.publish.
+bool precedes_routing(const close_reason& reason) {
+    return reason.code == reply_code::not_found || reason.code == reply_code::precondition_failed ||
+           (reason.code == reply_code::access_refused && !is_token_expired(reason));
+}
+
 /// The one place that decides which losses a message has caused. After an error of the channel
 /// alone nothing is sent again unless the broker says which message it was.
-verdict judge(const close_reason& why, bool is_connection_lost) {
+verdict judge(const close_reason& why, bool is_connection_lost, bool is_single_attempt) {
     const bool names_publish = why.by_peer && why.method == spec::basic::publish::id;
     if (names_publish && why.code == reply_code::not_implemented &&
         why.text.find("immediate") != std::string::npos)
@@ -52,6 +62,8 @@ verdict judge(const close_reason& why, bool is_connection_lost) {
     if (names_publish && why.code == reply_code::precondition_failed)
         if (const auto size_max = size_max_in(why.text))
             return {blamed::too_large, *size_max, true};
+    if (names_publish && is_single_attempt && precedes_routing(why))
+        return {blamed::the_only_one, 0, true};
     if (names_publish || !is_connection_lost)
         return {blamed::one_of_them, 0, names_publish};
     return {};
@@ -323,7 +335,9 @@ void publish_window::on_lost(const close_reason& why, bool is_connection_lost, t
     assert(is_open_);
     is_open_ = false;
     lost_at_ = now;
-    const auto loss = judge(why, is_connection_lost);
+    const bool is_single_attempt =
+        sent_.size() == 1 && messages_[sent_.front()->value].arrivals == 1;
+    const auto loss = judge(why, is_connection_lost, is_single_attempt);
     const bool goes_again = loss.whom != blamed::one_of_them && !sends_once();
     const std::uint32_t counted = loss.names_publish || !has_answers_ ? 1 : 0;
     probe_ = 0;
@@ -344,7 +358,7 @@ void publish_window::on_lost(const close_reason& why, bool is_connection_lost, t
         auto& each = messages_[which];
         each.losses += counted;
         each.arrivals -= is_discarded ? 1 : 0;
-        if (loss.blames(each.is))
+        if (loss.blames(each.is) || loss.whom == blamed::the_only_one)
             finish(which, outcome::refused);
         else if (goes_again && each.losses <= options_.republish_max)
             wait_again(which);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/tag_ring.hpp>
 
@@ -17,6 +18,7 @@ enum class on_loss {
     report,        ///< their outcome is `unknown`
     publish_again, ///< they go out on the next connection; receivers may see them twice
 };
+std::string_view name_of(detail::name_tag, on_loss value);
 
 /// Limits of a publisher.
 struct publisher_options {
@@ -50,6 +52,7 @@ enum class outcome : std::uint8_t {
     unknown,   ///< the channel or connection ended, or time ran out, before the broker answered
     refused,   ///< it was never sent, or the broker does not take it; the code says why
 };
+std::string_view name_of(taskwire::detail::name_tag, outcome value);
 
 /// "confirmed", "returned", "nacked", "unknown", "refused"
 const char* to_string(outcome what);

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/proto/event.hpp>
 #include <taskwire/proto/refusal.hpp>
 #include <taskwire/types.hpp>
@@ -61,6 +62,7 @@ enum class recovery_state {
     completing,  ///< the same, while that is tried again
     ended,
 };
+std::string_view name_of(taskwire::detail::name_tag, recovery_state value);
 
 /// The events that `recovery` takes.
 namespace recovery_event {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include <taskwire/enum_name.hpp>
 #include <taskwire/proto/growing_pause.hpp>
 #include <taskwire/proto/refusal.hpp>
 
@@ -16,6 +17,7 @@ enum class interruption : std::uint8_t {
     away,      ///< nobody answers for its queue
     gone,      ///< its queue, or its right to it: to ask again is of no use
 };
+std::string_view name_of(taskwire::detail::name_tag, interruption value);
 
 interruption interruption_of(const close_reason& why);
 
@@ -76,5 +78,9 @@ class subscription {
     aim aim_ = aim::consume;
     state state_ = state::idle;
 };
+
+std::string_view name_of(taskwire::detail::name_tag, subscription::aim value);
+std::string_view name_of(taskwire::detail::name_tag, subscription::state value);
+std::string_view name_of(taskwire::detail::name_tag, subscription::step value);
 
 } // namespace taskwire::proto

@@ -318,7 +318,7 @@ void topology::update_queue_name(encoded_method& request) const {
     const auto found = nodes_.find(key_of(kind::queue, name));
     if (found == nodes_.end() || !found->second.server_named)
         return;
-    if (step_due_ && !retried_ && found->second.declared < replay_end_) {
+    if (step_due_ && !is_retry_ && found->second.declared < replay_end_) {
         request.fault = errc::connection_lost;
         request.fault_text = "the server-named queue is still being restored";
         return;

@@ -30,6 +30,10 @@ namespace taskwire::proto {
 /// for which the broker closed the connection is set aside: each replay reports it, and none sends
 /// it until it is declared anew.
 ///
+/// The broker may notice the old connection's end in the middle of a replay, and then deletes
+/// auto-delete queues and exchanges that the replay has already declared. So when a step or a
+/// consumer finds a recorded entity missing, that entity and its bindings are replayed again.
+///
 /// It drops what the broker deletes by itself: bindings with their queue or exchange, an
 /// auto-delete queue with its last consumer, an auto-delete exchange with its last binding. Passive
 /// declarations are not recorded; exclusive queues are, since they ended with their connection. A
@@ -89,6 +93,9 @@ class topology {
     /// The broker closed the connection because of this request. True when it is set aside; not
     /// when its queue is only away.
     bool step_was_fatal(const close_reason& why);
+    /// The broker has refused a restored consumer. True if its queue is missing and `next_step`
+    /// will declare it again: start the consumer once more after those steps.
+    bool consumer_refused(std::string_view queue, const close_reason& reason);
     /// The result of the present or last replay.
     const report& replay() const { return report_; }
 
@@ -159,7 +166,8 @@ class topology {
 
     // topology_replay.cpp
     void begin_pass(bool is_last);
-    place next_from(place from) const;
+    bool repeat(kind type, std::string_view name);
+    bool repeat_missing_end(const entry& refused, const close_reason& reason);
     bool may_pass(const entry& refused, const close_reason& why) const;
     bool may_still_come(std::string_view exchange) const;
     bool is_server_named(const entry& declared) const;
@@ -175,10 +183,13 @@ class topology {
     place next_place_ = 1;
     place step_ = 0; ///< the one whose result is due; else the last one done
     bool step_due_ = false;
-    place replay_end_ = 0;                   ///< what is recorded later exists already
-    std::set<place> skipped_;                ///< cannot succeed in this replay, and were reported
-    std::set<place> put_off_;                ///< to be tried again
-    std::optional<std::set<place>> retried_; ///< what this replay restores; nullopt: everything
+    place replay_end_ = 0;                    ///< what is recorded later exists already
+    std::set<place> unsent_;                  ///< what this replay has yet to send
+    std::set<place> restored_;                ///< what it has sent with success
+    std::set<place> skipped_;                 ///< cannot succeed in this replay, and were reported
+    std::set<place> put_off_;                 ///< to be tried again
+    std::map<place, unsigned> repeat_counts_; ///< of declarations that this replay found missing
+    bool is_retry_ = false;
     bool is_last_ = false;
     report report_;
 };

@@ -10,18 +10,33 @@ namespace q = spec::queue;
 
 namespace {
 
-/// Source: RabbitMQ 3.10 to 4.3, rabbit_amqqueue.erl, not_found, which also names queues.
+/// How often one replay declares an entity again. Each subscriber that leaves a shared auto-delete
+/// exchange can delete it once more.
+constexpr unsigned repeat_count_max = 5;
+
+/// Source: RabbitMQ 3.10 to 4.3, rabbit_amqqueue.erl, not_found, which also names exchanges.
+bool is_not_found(const close_reason& reason, std::string_view words) {
+    return reason.by_peer && reason.code == reply_code::not_found &&
+           reason.text.find(words) != std::string::npos;
+}
+
 bool names_missing_exchange(const close_reason& why) {
-    return why.by_peer && why.code == reply_code::not_found &&
-           why.text.find("no exchange '") != std::string::npos;
+    return is_not_found(why, "no exchange '");
+}
+
+bool names_missing_queue(const close_reason& reason) {
+    return is_not_found(reason, "no queue '");
 }
 
 } // namespace
 
 void topology::begin_pass(bool is_last) {
     report_ = {};
+    unsent_.clear();
+    restored_.clear();
     skipped_.clear();
     put_off_.clear();
+    repeat_counts_.clear();
     step_ = 0;
     step_due_ = false;
     replay_end_ = next_place_;
@@ -30,47 +45,37 @@ void topology::begin_pass(bool is_last) {
 
 void topology::begin_replay(bool is_last) {
     begin_pass(is_last);
-    retried_.reset();
+    is_retry_ = false;
     last_.clear();
     for (const auto& [which, each] : entries_)
-        if (each.set_aside) {
-            skipped_.insert(which);
+        if (each.set_aside)
             report_.failures.push_back({method_at(which), *each.set_aside});
-        }
+        else
+            unsent_.insert(unsent_.end(), which);
 }
 
 void topology::begin_retry(bool is_last) {
     auto put_off = std::exchange(put_off_, {});
     begin_pass(is_last);
-    retried_ = std::move(put_off);
-}
-
-topology::place topology::next_from(place from) const {
-    if (!retried_) {
-        auto at = entries_.lower_bound(from);
-        while (at != entries_.end() && skipped_.contains(at->first))
-            ++at;
-        return at != entries_.end() && at->first < replay_end_ ? at->first : 0;
-    }
-    auto at = retried_->lower_bound(from);
-    while (at != retried_->end() && (skipped_.contains(*at) || !entries_.contains(*at)))
-        ++at;
-    return at != retried_->end() ? *at : 0;
+    is_retry_ = true;
+    unsent_ = std::move(put_off);
 }
 
 std::optional<encoded_method> topology::next_step() {
-    const auto next = next_from(step_due_ ? step_ : step_ + 1);
-    step_due_ = next != 0;
-    if (!step_due_)
-        return std::nullopt;
-    step_ = next;
+    while (!step_due_ || !entries_.contains(step_)) {
+        step_due_ = !unsent_.empty();
+        if (!step_due_)
+            return std::nullopt;
+        step_ = unsent_.extract(unsent_.begin()).value();
+    }
     return method_at(step_);
 }
 
 std::optional<topology::renaming> topology::step_succeeded(std::string_view reply_arguments) {
     if (!std::exchange(step_due_, false))
         return std::nullopt;
-    ++report_.restored;
+    restored_.insert(step_);
+    report_.restored = restored_.size();
     const auto found = entries_.find(step_);
     if (found == entries_.end() || found->second.what != role::queue ||
         !decoded<q::declare>(found->second.arguments).queue.empty())
@@ -109,25 +114,80 @@ bool topology::may_still_come(std::string_view exchange) const {
            put_off_.contains(found->second.declared);
 }
 
+/// Makes a missing entity due again, with the bindings that the broker has deleted with it. False
+/// if it is not ours to declare, cannot be declared, or has vanished too often.
+bool topology::repeat(kind type, std::string_view name) {
+    const auto found = nodes_.find(key_of(type, name));
+    if (found == nodes_.end() || found->second.declared == 0)
+        return false;
+    const place declaration = found->second.declared;
+    const auto may_succeed = [this](place position) {
+        return !skipped_.contains(position) && !entries_.at(position).set_aside;
+    };
+    if (!may_succeed(declaration) ||
+        (!unsent_.contains(declaration) && ++repeat_counts_[declaration] > repeat_count_max))
+        return false;
+    const auto send_again = [&](place position) {
+        if (may_succeed(position)) {
+            unsent_.insert(position);
+            restored_.erase(position);
+        }
+    };
+    send_again(declaration);
+    for (const place position : found->second.bindings)
+        send_again(position);
+    report_.restored = restored_.size();
+    return true;
+}
+
+/// Repeats the end of a binding that the broker did not find. The declaration is the next step,
+/// even if the binding was recorded first.
+bool topology::repeat_missing_end(const entry& refused, const close_reason& reason) {
+    if (refused.what != role::queue_binding && refused.what != role::exchange_binding)
+        return false;
+    const auto repeat_first = [this](kind type, std::string_view name) {
+        if (!repeat(type, name))
+            return false;
+        step_ = nodes_.at(key_of(type, name)).declared;
+        step_due_ = true;
+        unsent_.erase(step_);
+        return true;
+    };
+    const auto ends = parse_binding(refused);
+    if (refused.what == role::queue_binding && names_missing_queue(reason))
+        return repeat_first(kind::queue, ends.destination);
+    if (!names_missing_exchange(reason))
+        return false;
+    // The broker cuts a long text, and the name with it.
+    const auto shown_name = "no exchange '" + (std::string{ends.destination} + "' ").substr(0, 200);
+    const bool names_destination =
+        refused.what == role::exchange_binding && is_not_found(reason, shown_name);
+    return repeat_first(kind::exchange, names_destination ? ends.destination : ends.source);
+}
+
+bool topology::consumer_refused(std::string_view queue, const close_reason& reason) {
+    return names_missing_queue(reason) && repeat(kind::queue, queue);
+}
+
 void topology::step_failed(const close_reason& why) {
     if (!std::exchange(step_due_, false))
         return;
     const auto found = entries_.find(step_);
-    if (found == entries_.end())
+    if (found == entries_.end() || repeat_missing_end(found->second, why))
         return;
     const bool waits = may_pass(found->second, why);
     auto& told = waits ? report_.put_off : report_.failures;
     const auto note = [&](place which) {
         told.push_back({method_at(which), why});
+        unsent_.erase(which);
+        skipped_.insert(which);
         if (waits)
             put_off_.insert(which);
     };
     note(step_);
     if (waits || is_server_named(found->second)) // else the queue may exist nevertheless
-        for (const auto each : later_bindings(found->second)) {
-            skipped_.insert(each);
+        for (const auto each : later_bindings(found->second))
             note(each);
-        }
 }
 
 bool topology::step_was_fatal(const close_reason& why) {
@@ -158,11 +218,9 @@ std::vector<topology::place> topology::later_bindings(const entry& declared) con
     std::vector<place> result;
     if (declared.what != role::queue)
         return result;
-    const auto& bindings = nodes_.at(key_of(kind::queue, declared.name)).bindings;
-    for (auto each = bindings.upper_bound(step_); each != bindings.end() && *each < replay_end_;
-         ++each)
-        if (!skipped_.contains(*each) && (!retried_ || retried_->contains(*each)))
-            result.push_back(*each);
+    for (const place position : nodes_.at(key_of(kind::queue, declared.name)).bindings)
+        if (unsent_.contains(position))
+            result.push_back(position);
     return result;
 }
 

@@ -1,0 +1,36 @@
+#include <taskwire/message_properties.hpp>
+
+namespace taskwire {
+
+message_properties::message_properties(const spec::basic::properties& view)
+    : content_type(view.content_type),
+      content_encoding(view.content_encoding),
+      headers(view.headers.value_or(table_view{})),
+      delivery_mode(view.delivery_mode),
+      priority(view.priority),
+      correlation_id(view.correlation_id),
+      reply_to(view.reply_to),
+      expiration(view.expiration),
+      message_id(view.message_id),
+      timestamp(view.timestamp),
+      type(view.type),
+      user_id(view.user_id),
+      app_id(view.app_id) {}
+
+message_properties::operator spec::basic::properties() const {
+    return {.content_type = content_type,
+            .content_encoding = content_encoding,
+            .headers = headers.empty() ? std::nullopt : std::optional{headers.view()},
+            .delivery_mode = delivery_mode,
+            .priority = priority,
+            .correlation_id = correlation_id,
+            .reply_to = reply_to,
+            .expiration = expiration,
+            .message_id = message_id,
+            .timestamp = timestamp,
+            .type = type,
+            .user_id = user_id,
+            .app_id = app_id};
+}
+
+} // namespace taskwire

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <taskwire/lifetime.hpp>
+#include <taskwire/message.hpp>
+#include <taskwire/spec.gen.hpp>
+#include <taskwire/table.hpp>
+
+namespace taskwire {
+
+/// The properties of a message, with strings and headers of their own. Pass it wherever a call
+/// takes the view `spec::basic::properties`.
+///
+///     taskwire::message_properties properties;
+///     properties.message_id = "order-" + std::to_string(number);
+///     properties.headers.append("customer", 7);
+///
+/// It is not an aggregate, because GCC 12 destroys one twice in the operand of `co_await`.
+class TASKWIRE_OWNER message_properties {
+  public:
+    message_properties() = default;
+    /// Copies all that the view refers to.
+    explicit message_properties(const spec::basic::properties& view);
+    /// Copies the properties of a delivery, for example to publish it again with changes.
+    explicit message_properties(const delivery& message)
+        : message_properties(message.properties()) {}
+
+    /// A view, which is valid until this object changes.
+    operator spec::basic::properties() const TASKWIRE_LIFETIMEBOUND;
+
+    friend bool operator==(const message_properties&, const message_properties&) = default;
+
+    std::optional<std::string> content_type;     ///< a MIME type, such as "application/json"
+    std::optional<std::string> content_encoding; ///< such as "gzip"
+    table headers;                               ///< an empty table is not sent
+    std::optional<std::uint8_t> delivery_mode;   ///< see `taskwire::delivery_mode`
+    std::optional<std::uint8_t> priority;        ///< for a queue with priorities
+    std::optional<std::string> correlation_id;   ///< matches a reply to its request
+    std::optional<std::string> reply_to;         ///< the queue for the reply
+    std::optional<std::string> expiration;       ///< the time to live in milliseconds, in digits
+    std::optional<std::string> message_id;       ///< identifies the message, and its duplicates
+    std::optional<std::uint64_t> timestamp;      ///< seconds since 1970
+    std::optional<std::string> type;    ///< the application's name for this kind of message
+    std::optional<std::string> user_id; ///< the broker checks it against the login
+    std::optional<std::string> app_id;  ///< names the publishing application
+};
+
+} // namespace taskwire

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <cstddef>
+#include <initializer_list>
+#include <iosfwd>
+#include <string_view>
+#include <type_traits>
+
+namespace taskwire {
+namespace detail {
+
+/// An enumeration becomes printable by a function `name_of(detail::name_tag, Enum)` beside it.
+struct name_tag {};
+
+/// For an enumeration that counts from 0: the name at the value's position.
+template <class Enum>
+constexpr std::string_view name_at(Enum value, std::initializer_list<std::string_view> names) {
+    const auto position = static_cast<std::size_t>(value);
+    return position < names.size() ? names.begin()[position] : "invalid";
+}
+
+/// Any printable enumeration converts to this. Because that is a conversion, a program's own
+/// `to_string` or `operator<<` is always the better match, even if it is a template.
+class enum_name {
+  public:
+    template <class Enum>
+        requires std::is_enum_v<Enum> && requires(Enum value) { name_of(name_tag{}, value); }
+    enum_name(Enum value) : text_(name_of(name_tag{}, value)) {}
+
+    std::string_view text() const { return text_; }
+
+  private:
+    std::string_view text_;
+};
+
+} // namespace detail
+
+/// The name of an enumerator of any of taskwire's enumerations, such as "stale".
+inline std::string_view to_string(detail::enum_name value) {
+    return value.text();
+}
+
+/// Prints the name of an enumerator of any of taskwire's enumerations.
+std::ostream& operator<<(std::ostream& stream, detail::enum_name value);
+
+namespace proto {
+using taskwire::to_string;
+using taskwire::operator<<;
+} // namespace proto
+
+namespace spec {
+using taskwire::operator<<;
+} // namespace spec
+
+} // namespace taskwire

@@ -1,0 +1,125 @@
+#include <doctest/doctest.h>
+
+#include <array>
+#include <span>
+#include <sstream>
+#include <vector>
+
+#include <taskwire/blocking.hpp>
+#include <taskwire/run_options.hpp>
+
+/// The values that a program builds and prints: bodies, properties, deliveries and outcomes.
+namespace {
+
+using taskwire::message_properties;
+using status = taskwire::publish_outcome::kind;
+
+template <class Value>
+std::string printed(const Value& value) {
+    std::ostringstream stream;
+    stream << value;
+    return stream.str();
+}
+
+std::string text_of(taskwire::body_view body) {
+    return std::string{body};
+}
+
+taskwire::delivery delivery_with(const taskwire::spec::basic::properties& properties,
+                                 std::string_view body) {
+    std::string list(2 + taskwire::wire::measure(properties).size, '\0');
+    taskwire::wire::encode_properties(list.data(), properties);
+    return {{3, 9}, taskwire::spec::basic::deliver{"tag", 5, true, "in", "key"}, {properties, list, body}};
+}
+
+/// A program that had its own overloads before the library did.
+namespace own {
+
+std::ostream& operator<<(std::ostream& stream, const taskwire::publish_outcome& /*outcome*/) {
+    return stream << "own outcome, ";
+}
+
+template <class Enum>
+    requires std::is_enum_v<Enum>
+std::ostream& operator<<(std::ostream& stream, Enum /*value*/) {
+    return stream << "own enumerator, ";
+}
+
+std::string to_string(taskwire::settle_result /*result*/) {
+    return "own string";
+}
+
+std::string print_all() {
+    std::ostringstream stream;
+    stream << taskwire::publish_outcome{} << status::nacked << to_string(taskwire::settle_result::sent);
+    return stream.str();
+}
+
+} // namespace own
+
+} // namespace
+
+TEST_CASE("the version macros agree with the project's version") {
+    CHECK(std::to_string(TASKWIRE_VERSION_MAJOR) + '.' + std::to_string(TASKWIRE_VERSION_MINOR) + '.' +
+              std::to_string(TASKWIRE_VERSION_PATCH) == PROJECT_VERSION);
+}
+
+TEST_CASE("an outcome is printed with its text, unless the program has its own overloads") {
+    const taskwire::publish_outcome returned{status::returned, taskwire::reply_code::no_route, "NO_ROUTE"};
+    CHECK(printed(returned.status()) == "returned");
+    CHECK(printed(returned) == "returned: NO_ROUTE");
+    CHECK(to_string(taskwire::publish_outcome{status::confirmed}) == "confirmed");
+    CHECK(printed(static_cast<taskwire::on_cancel>(7)) == "invalid"); // NOLINT(*EnumCastOutOfRange)
+    CHECK(own::print_all() == "own outcome, own enumerator, own string");
+}
+
+TEST_CASE("a body is text or bytes") {
+    const std::string expected{"a\0\xFF", 3};
+    const std::vector<std::uint8_t> bytes{'a', 0, 255};
+    CHECK(text_of(bytes) == expected);
+    CHECK(text_of(std::span{bytes}) == expected);
+    CHECK(text_of(std::as_bytes(std::span{bytes})) == expected);
+    CHECK(text_of(std::array<char, 3>{'a', '\0', '\xFF'}) == expected);
+    CHECK(text_of({bytes.data(), bytes.size()}) == expected);
+    CHECK(taskwire::response{bytes}.body == expected);
+    CHECK(taskwire::detail::offered_body{bytes}.bytes() == expected);
+    CHECK(text_of(std::vector<std::byte>{}).empty());
+    static_assert(!std::convertible_to<std::vector<int>, taskwire::body_view>);
+}
+
+TEST_CASE("a body is whatever a string view accepts") {
+    struct convertible {
+        operator std::string_view() { return text; } // NOLINT(*-member-function-const)
+        std::string text = "own";
+    };
+    const std::string text = "text";
+    CHECK(text_of({}).empty());
+    CHECK(text_of("text") == text);
+    CHECK(text_of({"text"}) == text);
+    CHECK(text_of({text.data(), 0}).empty());
+    CHECK(text_of({text.begin(), text.end()}) == text);
+    CHECK(text_of(convertible{}) == "own");
+}
+
+TEST_CASE("message_properties keeps every property of a delivery that is gone") {
+    const taskwire::table headers{{"customer", 7}};
+    const taskwire::spec::basic::properties all{"type", "encoding", headers, 2,    9,      "correlation", "reply",
+                                      "1000", "id",       17,      "kind", "user", "application"};
+    const message_properties kept{delivery_with(all, "")};
+    CHECK(static_cast<taskwire::spec::basic::properties>(kept) == all);
+    CHECK(message_properties{all} == kept);
+    const message_properties none;
+    CHECK(static_cast<taskwire::spec::basic::properties>(none) == taskwire::spec::basic::properties{});
+}
+
+TEST_CASE("a clone outlives its delivery") {
+    const auto clone = delivery_with({.message_id = "id"}, "\x01\xFF").clone();
+    CHECK(clone.id() == taskwire::delivery_id{{3, 9}, 5});
+    CHECK(clone.redelivered());
+    CHECK(clone.consumer_tag() == "tag");
+    CHECK(clone.exchange() == "in");
+    CHECK(clone.routing_key() == "key");
+    CHECK(clone.properties().message_id == "id");
+    CHECK(std::ranges::equal(clone.body_bytes(), std::array{1, 255}));
+    CHECK(taskwire::delivery{}.clone().size() == 0);
+}
