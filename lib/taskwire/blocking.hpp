@@ -236,7 +236,7 @@ class client {
     [[nodiscard]] bool stop_requested() const;
     /// Replaces the handlers of these signals: the first signal does `request_stop`, a further one
     /// has its default effect. So has any signal in a forked child.
-    void stop_on_signals(std::initializer_list<int> signals = {SIGINT, SIGTERM}) const;
+    void stop_on_signals(std::initializer_list<int> numbers = {SIGINT, SIGTERM}) const;
 
     /// Closes in good order and for good; calls that wait in other threads end. It first submits
     /// the tasks that its work queues have in flight, and throws if one fails. Only `pending::get`

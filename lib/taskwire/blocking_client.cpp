@@ -141,8 +141,8 @@ client::client(const client_options& options, const timing& times)
     auto& context = *state_->context;
     auto adopted = context.adopt_callbacks(options);
     blocking_call call{state_, {}};
-    state_->held = detail::handle{
-        std::make_shared<client_core>(context.loop.make_queue(), std::move(adopted), &context)};
+    state_->held = detail::handle{std::make_shared<client_core>(context.loop.make_queue(),
+                                                                std::move(adopted), &context.host)};
     auto& core = state_->core();
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
@@ -249,10 +249,10 @@ bool client::stop_requested() const {
     return require_state(state_).context->stop_requested();
 }
 
-void client::stop_on_signals(std::initializer_list<int> signals) const {
+void client::stop_on_signals(std::initializer_list<int> numbers) const {
     const blocking_call call{state_};
     auto& loop = state_->context->loop;
-    detail::watch_signals(loop.get_executor(), signals, [&loop] { loop.stop(); });
+    detail::watch_signals(loop.get_executor(), numbers, [&loop] { loop.stop(); });
 }
 
 void client::close(timeout within) const {

@@ -3,19 +3,24 @@
 #include <asio/bind_cancellation_slot.hpp>
 #include <asio/co_spawn.hpp>
 
+#include <taskwire/detail/completion_queue.hpp>
 #include <taskwire/detail/connector.hpp>
 #include <taskwire/failure.hpp>
 
 namespace taskwire {
 namespace {
 
+/// The answer passes through the attempt's executor, which drops it if the client is gone.
 template <class Answer>
 void answer_dial(const std::shared_ptr<detail::dial_state>& state, Answer answer) {
     if (state->is_answered.exchange(true))
         return;
     asio::post(state->executor, [state, answer = std::move(answer)]() mutable {
-        if (const auto waiting = state->waiting.lock())
-            waiting->on_dialled(std::move(answer));
+        detail::dispatch_to(state->connection_strand,
+                            [state, answer = std::move(answer)]() mutable {
+                                if (const auto waiting = state->waiting.lock())
+                                    waiting->on_dialled(std::move(answer));
+                            });
     });
 }
 

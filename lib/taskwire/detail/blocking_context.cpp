@@ -1,19 +1,12 @@
 #include <taskwire/detail/blocking_context.hpp>
 
 #include <algorithm>
-#include <string>
 #include <tuple>
-#include <type_traits>
 
 #include <taskwire/detail/process.hpp>
 
 namespace taskwire::detail {
 namespace {
-
-/// A callback's argument that outlives the call.
-template <class Argument>
-using stored = std::conditional_t<std::is_same_v<Argument, std::string_view>, std::string,
-                                  std::remove_cvref_t<Argument>>;
 
 /// Replaces a callback by one that posts the call.
 template <class... Arguments>
@@ -60,7 +53,10 @@ class blocking_context::dial_executor {
 blocking_context::blocking_context(const blocking::timing& times)
     : loop(std::clamp<std::chrono::milliseconds>(times.linger, std::chrono::milliseconds{1},
                                                  std::chrono::hours{24})),
-      call_timeout(times.call_timeout) {
+      call_timeout(times.call_timeout),
+      host{std::bind_front(&blocking_context::fetch_credentials, this),
+           std::bind_front(&blocking_context::run_dial, this),
+           std::bind_front(&blocking_context::make_dial_strand, this)} {
     process_mark::watch_forks();
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <taskwire/blocking.hpp>
+#include <taskwire/detail/callback_host.hpp>
 #include <taskwire/detail/callback_thread.hpp>
 #include <taskwire/detail/process.hpp>
 #include <taskwire/detail/shared_loop.hpp>
@@ -20,9 +21,6 @@ namespace taskwire::detail {
 /// *Lifetimes*: the last handle calls `shut_down`. A dial attempt may keep the object for longer.
 class blocking_context : public std::enable_shared_from_this<blocking_context> {
   public:
-    using credentials_provider = std::function<std::error_code(proto::credentials&)>;
-    using credentials_callback = callback<std::error_code, const proto::credentials&>;
-
     explicit blocking_context(const blocking::timing& times);
 
     /// Returns these options with callbacks that run on the callback thread, which it starts if
@@ -45,23 +43,22 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     void request_stop();
     bool stop_requested() const;
 
-    /// Calls the provider, then `done` under the lock. Needs the lock.
-    void fetch_credentials(credentials_provider provider, proto::credentials defaults,
-                           credentials_callback done);
-    /// Runs a job that calls `connect_options::dial`.
-    void run_dial(callback<> job);
-    /// The executor of a dial attempt. Its handlers overlap neither with that job nor with the
-    /// connection's strand. It stays valid after the client's end, and then drops its handlers.
-    strand make_dial_strand();
-
     shared_loop loop;
     callback_thread callbacks;
     const std::chrono::milliseconds call_timeout;
     const process_mark origin{};
+    const callback_host host;
 
   private:
     class dial_executor;
+    using credentials_provider = callback_host::credentials_provider;
+    using credentials_callback = callback_host::credentials_callback;
 
+    /// Calls the provider, then `done` under the lock. Needs the lock.
+    void fetch_credentials(credentials_provider provider, proto::credentials defaults,
+                           credentials_callback done);
+    void run_dial(callback<> job);
+    strand make_dial_strand();
     void on_call_during_exit();
     void after_callback(const std::exception_ptr& thrown);
     void complete_credentials(std::error_code fault, const proto::credentials& fetched);

@@ -35,7 +35,7 @@ class sized_callback {
     template <class Function>
     void emplace(Function&& function) {
         reset();
-        using target = std::remove_cvref_t<Function>;
+        using target = std::decay_t<Function>;
         if constexpr (fits<target>) {
             ::new (static_cast<void*>(place_)) target(std::forward<Function>(function));
             table_ = &inplace_table<target>;

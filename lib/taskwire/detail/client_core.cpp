@@ -51,7 +51,7 @@ void client_core::abandon() {
 }
 
 client_core::client_core(std::shared_ptr<completion_queue> queue, client_options options,
-                         blocking_context* host)
+                         const callback_host* host)
     : queue_(std::move(queue)),
       options_(std::move(options)),
       host_(host),

@@ -20,7 +20,7 @@
 
 namespace taskwire::detail {
 
-class blocking_context;
+struct callback_host;
 class session;
 
 /// The core of a client: it opens one session after another, and restores on each the recorded
@@ -33,7 +33,7 @@ class session;
 class client_core : public std::enable_shared_from_this<client_core> {
   public:
     client_core(std::shared_ptr<completion_queue> queue, client_options options,
-                blocking_context* host = nullptr);
+                const callback_host* host = nullptr);
 
     const strand& get_strand() const { return queue_->get_strand(); }
     /// The queue for completions of this client and its publishers and consumers.
@@ -178,7 +178,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
 
     std::shared_ptr<completion_queue> queue_;
     client_options options_;
-    blocking_context* host_; ///< null: callbacks run on the strand
+    const callback_host* host_; ///< null: callbacks run on the strand
     proto::login_secret secret_;
     login_certificate certificate_;
     proto::recovery recovery_;

@@ -12,7 +12,7 @@
 
 #include <asio/post.hpp>
 
-#include <taskwire/detail/blocking_context.hpp>
+#include <taskwire/detail/callback_host.hpp>
 #include <taskwire/detail/process.hpp>
 #include <taskwire/dial.hpp>
 #include <taskwire/error.hpp>
@@ -52,7 +52,7 @@ void native_socket::release_to(tcp_socket& to, asio_error& fault) {
 }
 
 connector::connector(const strand& executor, endpoint where, const connect_options& options,
-                     done_callback done, blocking_context* host)
+                     done_callback done, const callback_host* host)
     : strand_(executor),
       where_(std::move(where)),
       tls_options_(options.tls),

@@ -20,7 +20,7 @@
 
 namespace taskwire::detail {
 
-class blocking_context;
+struct callback_host;
 class connector;
 
 /// What a connector shares with its `dial_attempt`.
@@ -76,7 +76,7 @@ class connector : public std::enable_shared_from_this<connector> {
     static constexpr std::size_t address_count_max = 16;
 
     connector(const strand& executor, endpoint where, const connect_options& options,
-              done_callback done, blocking_context* host = nullptr);
+              done_callback done, const callback_host* host = nullptr);
 
     /// Calls `done` once. Resolves the name unless its addresses are known; a numeric one needs no
     /// resolver, and so no thread.
@@ -108,7 +108,7 @@ class connector : public std::enable_shared_from_this<connector> {
     endpoint where_;
     tls_options tls_options_;
     std::chrono::milliseconds timeout_;
-    blocking_context* host_; ///< null: `dial_` runs on the strand
+    const callback_host* host_; ///< null: `dial_` runs on the strand
     std::shared_ptr<std::function<void(const dial_attempt&)>> dial_;
     std::shared_ptr<dial_state> dialling_;
     done_callback done_;

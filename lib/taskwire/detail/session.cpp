@@ -25,7 +25,7 @@ proto::connection session::new_machine() const {
 }
 
 session::session(std::shared_ptr<completion_queue> queue, connect_options options,
-                 blocking_context* host)
+                 const callback_host* host)
     : connection_core(std::move(queue)),
       options_(std::move(options)),
       host_(host),

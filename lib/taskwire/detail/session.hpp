@@ -17,7 +17,7 @@
 
 namespace taskwire::detail {
 
-class blocking_context;
+struct callback_host;
 class connector;
 
 /// The machine on a socket: the only class that knows both.
@@ -34,7 +34,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
   public:
     /// A session that replaces another gets its queue, with the handlers that wait there.
     session(std::shared_ptr<completion_queue> queue, connect_options options,
-            blocking_context* host = nullptr);
+            const callback_host* host = nullptr);
 
     void start(operation_id operation, close_callback opened);
     void cancel(operation_id operation);
@@ -209,7 +209,7 @@ class session final : public connection_core, public std::enable_shared_from_thi
     channel_core* find(proto::channel_id where) const;
 
     connect_options options_;
-    blocking_context* host_; ///< null: callbacks run on the strand
+    const callback_host* host_; ///< null: callbacks run on the strand
     stream stream_;
     asio::steady_timer timer_;
     asio::steady_timer renewal_timer_;

@@ -1,6 +1,6 @@
 #include <taskwire/detail/session.hpp>
 
-#include <taskwire/detail/blocking_context.hpp>
+#include <taskwire/detail/callback_host.hpp>
 
 /// Asks the credentials provider, and renews the secret of an open connection.
 namespace taskwire::detail {

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <type_traits>
+
+#include <taskwire/asio.hpp>
+#include <taskwire/detail/callback.hpp>
+#include <taskwire/proto/sasl.hpp>
+
+namespace taskwire::detail {
+
+/// Runs the callbacks that a connection has to wait for, on another thread than the connection's.
+/// A blocking client and a `loop_client` each have one.
+struct callback_host {
+    using credentials_provider = std::function<std::error_code(proto::credentials&)>;
+    using credentials_callback = callback<std::error_code, const proto::credentials&>;
+
+    /// Calls the provider with these defaults, and hands its answer back to the connection.
+    std::function<void(credentials_provider, proto::credentials, credentials_callback)>
+        fetch_credentials;
+    /// Runs a job that calls `connect_options::dial`.
+    std::function<void(callback<>)> run_dial;
+    /// The executor of a dial attempt. Its handlers do not overlap with that job. It stays valid
+    /// after the client's end, and then drops its handlers.
+    std::function<strand()> make_dial_strand;
+};
+
+/// A callback's argument that outlives the call.
+template <class Argument>
+using stored = std::conditional_t<std::is_same_v<Argument, std::string_view>, std::string,
+                                  std::remove_cvref_t<Argument>>;
+
+} // namespace taskwire::detail
