@@ -62,6 +62,15 @@ set(task_format_sources
     taskwire/detail/task_format/queue_plan.cpp
     taskwire/detail/task_format/reply.cpp
 )
+set(loop_sources
+    taskwire/loop_client.cpp
+    taskwire/detail/loop/client_thread.cpp
+    taskwire/detail/loop/dispatch_queue.cpp
+    taskwire/detail/loop/loop_consumers.cpp
+    taskwire/detail/loop/loop_core.cpp
+    taskwire/detail/loop/loop_publisher.cpp
+    taskwire/detail/loop/option_callbacks.cpp
+)
 set(reply_sources taskwire/detail/reply_queues.cpp)
 set(work_queue_sources
     taskwire/task.cpp
@@ -72,10 +81,10 @@ set(work_queue_sources
     taskwire/detail/work_queue_topology.cpp
 )
 add_library(taskwire_client STATIC ${client_sources} ${task_format_sources} ${reply_sources}
-    ${work_queue_sources})
+    ${work_queue_sources} ${loop_sources})
 # A unity build keeps these parts in separate objects, so a program links only those that it uses.
 set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
-foreach(part IN ITEMS client task_format reply work_queue)
+foreach(part IN ITEMS client task_format reply work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
 add_library(taskwire::client ALIAS taskwire_client)

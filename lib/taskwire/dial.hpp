@@ -31,6 +31,7 @@ class dial_attempt {
     /// The broker to be reached. Its name is not resolved.
     const endpoint& where() const;
     /// The connection's strand; for a blocking client, one whose handlers never overlap with it.
+    /// For a `loop_client`, one whose handlers run in `dispatch`.
     const strand& get_executor() const;
     /// Cancelled, on that strand, when the connection gives up this attempt.
     asio::cancellation_slot get_cancellation_slot() const;

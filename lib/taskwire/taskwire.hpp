@@ -13,6 +13,7 @@
 #include <taskwire/connection.hpp>
 #include <taskwire/consumer.hpp>
 #include <taskwire/dial.hpp>
+#include <taskwire/loop_client.hpp>
 #include <taskwire/publisher.hpp>
 #include <taskwire/rpc_client.hpp>
 #include <taskwire/trace_context.hpp>

@@ -39,9 +39,11 @@ add_executable(taskwire_bench_rabbitmqc rabbitmqc.c)
 set_target_properties(taskwire_bench_rabbitmqc PROPERTIES OUTPUT_NAME taskwire-bench-rabbitmqc)
 target_link_libraries(taskwire_bench_rabbitmqc PRIVATE PkgConfig::LIBRABBITMQ -pthread)
 
-add_executable(taskwire_bench_blocking blocking.cpp)
-set_target_properties(taskwire_bench_blocking PROPERTIES OUTPUT_NAME taskwire-bench-blocking)
-target_link_libraries(taskwire_bench_blocking PRIVATE taskwire::client taskwire_build)
+foreach(api IN ITEMS blocking loop)
+    add_executable(taskwire_bench_${api} ${api}.cpp)
+    set_target_properties(taskwire_bench_${api} PROPERTIES OUTPUT_NAME taskwire-bench-${api})
+    target_link_libraries(taskwire_bench_${api} PRIVATE taskwire::client taskwire_build)
+endforeach()
 
 # The counts are valid only in an optimised build without sanitizers.
 if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
@@ -58,6 +60,11 @@ if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/blocking.py ${CMAKE_CURRENT_BINARY_DIR}
             --threads 1,16 --in-flight 1,16 --rounds 1 --count 800
         PROGRAMS taskwire_bench_blocking taskwire_bench_rabbitmqc taskwire_bench_sink)
+    taskwire_add_test(bench-loop extra GROUP release
+        COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/loop.py ${CMAKE_CURRENT_BINARY_DIR}
+            --rounds 1 --count 2000
+        PROGRAMS taskwire_bench_client taskwire_bench_loop taskwire_bench_rabbitmqc
+            taskwire_bench_sink)
     # A few hundred messages show that it works, with the installed peers.
     taskwire_add_test(bench-peers extra GROUP release
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/peers_test.py ${CMAKE_CURRENT_BINARY_DIR}

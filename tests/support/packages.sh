@@ -39,7 +39,8 @@ packages_of() {
         echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
             clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
             lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
-            microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter
+            microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
+            libuv1-dev qt6-base-dev
         ;;
     packaging) echo dpkg-dev file ;;
     recipes)

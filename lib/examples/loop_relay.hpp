@@ -1,0 +1,37 @@
+#pragma once
+
+#include <cstdlib>
+#include <iostream>
+
+#include <taskwire/loop_client.hpp>
+
+/// The broker of $AMQP_URL, with problems logged to stderr.
+inline taskwire::client_options relay_options() {
+    const char* url = std::getenv("AMQP_URL");
+    auto options = taskwire::client_options::from_uri(url != nullptr ? url : "amqp://");
+    options.connect.on_log = [](auto level, auto text, auto /*source*/) {
+        if (level >= taskwire::log_level::warning)
+            std::cerr << text << '\n';
+    };
+    return options;
+}
+
+/// Moves messages from the queue "inbox" to "outbox" without loss, until one says "quit".
+inline void start_relay(taskwire::loop_client& client) {
+    client.request(taskwire::spec::queue::declare{.queue = "inbox", .durable = true});
+    client.request(taskwire::spec::queue::declare{.queue = "outbox", .durable = true});
+    client.consume("inbox", {.prefetch_count = 64}, [&](const taskwire::delivery& message) {
+        std::cout << message.body() << '\n' << std::flush; // the work
+        client.publish({.routing_key = "outbox", .mandatory = true}, {.delivery_mode = 2},
+                       message.body(),
+                       [&, id = message.id()](const taskwire::publish_outcome& outcome) {
+                           std::cout << outcome << '\n';
+                           if (outcome.confirmed())
+                               client.ack(id);
+                           else
+                               client.nack(id, /*requeue=*/true);
+                       });
+        if (message.body() == "quit")
+            client.close();
+    });
+}

@@ -1,0 +1,89 @@
+#include <taskwire/detail/loop/loop_consumers.hpp>
+
+#include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/session.hpp>
+
+namespace taskwire::detail {
+
+void loop_consumers::add(std::uint64_t number, std::shared_ptr<consumer_core> core,
+                         handlers program) {
+    auto& consumer = consumers_[number] = {number, std::move(core), std::move(program)};
+    await_delivery(consumer);
+}
+
+void loop_consumers::cancel(std::uint64_t number) {
+    if (const auto found = consumers_.find(number); found != consumers_.end())
+        found->second.core->stop(0, [](const failure&) {});
+}
+
+void loop_consumers::cancel_all() {
+    for (const auto& [number, consumer] : consumers_)
+        cancel(number);
+}
+
+/// The batch is completed at the end of the connection's turn, when the whole read is parsed.
+void loop_consumers::await_delivery(entry& consumer) {
+    consumer.core->next(0, [this, &consumer](const failure& fault, delivery&& first) {
+        if (fault)
+            return client_.queue().push([this, &consumer, fault] { end(consumer, fault); });
+        const auto bytes = first.size();
+        follow_channel(consumer);
+        hand_over(consumer, std::move(first));
+        client_.queue().push([this, &consumer, bytes] { complete_batch(consumer, bytes); });
+    });
+}
+
+void loop_consumers::follow_channel(entry& consumer) {
+    if (consumer.channel == consumer.core->channel())
+        return;
+    if (consumer.channel)
+        by_epoch_.erase(consumer.channel->id().epoch);
+    consumer.channel = consumer.core->channel();
+    by_epoch_[consumer.channel->id().epoch] = &consumer;
+}
+
+/// The loop skips a delivery whose channel has closed meanwhile, because the broker has taken it
+/// back. The entry does not change until the loop has finished the batch.
+void loop_consumers::hand_over(const entry& consumer, delivery message) {
+    thread_.loop.post([&consumer, is_settled = consumer.core->options().no_ack,
+                       message = std::move(message)]() mutable {
+        if (is_settled || !consumer.channel->why_ended().get())
+            consumer.program.on_delivery(std::move(message));
+    });
+}
+
+void loop_consumers::complete_batch(entry& consumer, std::size_t bytes) {
+    auto& core = *consumer.core;
+    const auto count_max = std::min(batch_count_max, core.options().delivery_count_max);
+    const auto bytes_max = std::min(batch_bytes_max, core.options().delivery_bytes_max);
+    for (std::size_t count = 1; count < count_max && bytes < bytes_max && core.has_ready();
+         ++count) {
+        auto message = core.take();
+        bytes += message.size();
+        hand_over(consumer, std::move(message));
+    }
+    thread_.loop.post(
+        [this, &consumer] { thread_.post([this, &consumer] { await_delivery(consumer); }); });
+}
+
+void loop_consumers::end(entry& consumer, const failure& reason) {
+    consumer.has_ended = true;
+    consumer.program.on_end(reason);
+    remove_if_finished(consumer);
+}
+
+/// The channel stays open until the program has settled the consumer's last delivery.
+void loop_consumers::remove_if_finished(const entry& consumer) {
+    if (!consumer.has_ended)
+        return;
+    if (const auto& channel = consumer.channel) {
+        if (!channel->reason() &&
+            channel->owner().machine().unacknowledged_count(channel->id()) != 0)
+            return;
+        by_epoch_.erase(channel->id().epoch);
+    }
+    consumer.core->release({});
+    consumers_.erase(consumers_.find(consumer.number));
+}
+
+} // namespace taskwire::detail

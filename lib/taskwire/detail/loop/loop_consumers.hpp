@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+
+#include <taskwire/detail/client_core.hpp>
+#include <taskwire/detail/loop/client_thread.hpp>
+
+namespace taskwire::detail {
+
+/// The consumers of a `loop_client`. Each hands the loop one small batch of deliveries at a time.
+/// The rest stays in its `consumer_core`, whose limits therefore hold while the loop is stalled.
+///
+/// *Thread safety*: only on the strand.
+class loop_consumers {
+  public:
+    static constexpr std::size_t batch_count_max = 128;
+    /// A batch ends with the delivery that reaches this size.
+    static constexpr std::size_t batch_bytes_max = std::size_t{1} << 20U;
+
+    struct handlers {
+        std::function<void(delivery&&)> on_delivery; ///< runs on the loop's thread
+        std::function<void(const failure&)> on_end;  ///< runs on the strand, after the last one
+    };
+
+    loop_consumers(client_core& client, client_thread& thread) : client_(client), thread_(thread) {}
+
+    void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
+    void cancel(std::uint64_t number);
+    void cancel_all();
+
+    /// Method: ack, nack or reject.
+    template <class Method>
+    void settle(proto::channel_id channel, const Method& method) {
+        const auto found = by_epoch_.find(channel.epoch);
+        if (found == by_epoch_.end()) { // it is stale, or from basic.get
+            client_.settle(channel, method);
+        } else {
+            found->second->core->settle(channel, method);
+            remove_if_finished(*found->second);
+        }
+    }
+
+  private:
+    struct entry {
+        std::uint64_t number = 0;
+        std::shared_ptr<consumer_core> core;
+        handlers program;
+        std::shared_ptr<channel_core> channel{}; ///< of its last batch
+        bool has_ended = false;
+    };
+
+    void await_delivery(entry& consumer);
+    void follow_channel(entry& consumer);
+    void hand_over(const entry& consumer, delivery message);
+    void complete_batch(entry& consumer, std::size_t bytes);
+    void end(entry& consumer, const failure& reason);
+    void remove_if_finished(const entry& consumer);
+
+    client_core& client_;
+    client_thread& thread_;
+    std::map<std::uint64_t, entry> consumers_; ///< by number
+    std::map<std::uint64_t, entry*> by_epoch_; ///< of `entry::channel`
+};
+
+} // namespace taskwire::detail

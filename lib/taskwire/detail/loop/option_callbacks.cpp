@@ -1,0 +1,92 @@
+#include <taskwire/detail/loop/option_callbacks.hpp>
+
+#include <tuple>
+
+namespace taskwire::detail {
+namespace {
+
+/// Runs handlers in `dispatch`. Its sockets and timers belong to the client's reactor, which it
+/// keeps alive.
+class loop_executor {
+  public:
+    explicit loop_executor(std::shared_ptr<client_thread> thread) noexcept
+        : thread_(std::move(thread)) {}
+
+    template <class Function>
+    void execute(Function function) const {
+        if (thread_->loop.post(std::move(function)))
+            thread_->wake_loop();
+    }
+    asio::execution_context& query(asio::execution::context_t) const noexcept {
+        return thread_->get_context();
+    }
+    static constexpr auto query(asio::execution::blocking_t) noexcept {
+        return asio::execution::blocking_t::never;
+    }
+    bool operator==(const loop_executor&) const noexcept = default;
+
+  private:
+    std::shared_ptr<client_thread> thread_;
+};
+
+/// Replaces a callback by a reference to it, which only a job of the loop may call.
+template <class Result, class... Arguments>
+void move_to_loop(std::function<Result(Arguments...)>& function, dispatch_queue& loop) {
+    if (function)
+        function = [original = loop.keep(std::exchange(function, {}))](Arguments... arguments) {
+            return (*dispatch_queue::get(original))(arguments...);
+        };
+}
+
+/// Replaces a callback by one that posts the call.
+template <class... Arguments>
+void post_to_loop(std::function<void(Arguments...)>& function, dispatch_queue& loop) {
+    move_to_loop(function, loop);
+    if (function)
+        function = [reference = function, &loop](Arguments... arguments) {
+            loop.post_notification(
+                [reference, copies = std::tuple<stored<Arguments>...>{arguments...}] {
+                    std::apply(reference, copies);
+                });
+        };
+}
+
+} // namespace
+
+option_callbacks::option_callbacks(const std::shared_ptr<client_thread>& thread)
+    : host{.fetch_credentials = std::bind_front(&option_callbacks::fetch_credentials, this),
+           .run_dial = [thread](callback<> job) { thread->loop.post(std::move(job)); },
+           .make_dial_strand =
+               [thread] { return strand{asio::any_io_executor{loop_executor{thread}}}; }},
+      thread_(*thread) {}
+
+client_options option_callbacks::adopt(client_options options) {
+    auto& loop = thread_.loop;
+    post_to_loop(options.on_event, loop);
+    post_to_loop(options.connect.on_log, loop);
+    post_to_loop(options.connect.on_blocked, loop);
+    post_to_loop(options.connect.on_connected, loop);
+    move_to_loop(options.connect.credentials_provider, loop);
+    move_to_loop(options.connect.dial, loop);
+    return options;
+}
+
+void option_callbacks::fetch_credentials(callback_host::credentials_provider provider,
+                                         proto::credentials defaults,
+                                         callback_host::credentials_callback done) {
+    credentials_waiters_.push_back(std::move(done));
+    thread_.loop.post([this, provider = std::move(provider),
+                       login = std::move(defaults)]() mutable {
+        const auto answer = [&](std::error_code fault) {
+            thread_.post([this, fault, login] { credentials_waiters_.pop_front()(fault, login); });
+        };
+        try {
+            answer(provider(login));
+        } catch (...) { // the attempt fails, and `dispatch` passes the exception on
+            answer(make_error_code(std::errc::operation_canceled));
+            throw;
+        }
+    });
+}
+
+} // namespace taskwire::detail

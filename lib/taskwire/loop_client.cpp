@@ -1,0 +1,251 @@
+// The program's side of a loop_client: each call becomes a command for the client's thread, and
+// each result a job for the loop.
+#include <taskwire/loop_client.hpp>
+
+#include <atomic>
+#include <cstdio>
+
+#include <taskwire/channel.hpp>
+#include <taskwire/detail/loop/loop_core.hpp>
+#include <taskwire/detail/process.hpp>
+#include <taskwire/printable.hpp>
+
+namespace taskwire {
+namespace {
+
+using detail::dispatch_queue;
+
+/// The longest time that the destructor waits. Half of it is for confirms.
+constexpr std::chrono::milliseconds shutdown_time_max{1'000};
+
+detail::loop_reply copy_reply(method_id request, const proto::event::reply& reply,
+                              detail::kept_names& names) {
+    if (request == spec::queue::declare::id)
+        return {.queue = detail::reply_of<spec::queue::declare>::read(reply, names)};
+    if (request == spec::basic::get::id)
+        return {.message = detail::reply_of<spec::basic::get>::read(reply, names)};
+    return {.arguments = std::string{reply.arguments}};
+}
+
+} // namespace
+
+struct loop_client::state {
+    using failure_handler = std::function<void(const failure&)>;
+
+    state(client_options connection, loop_options given)
+        : options(std::move(given)),
+          thread(std::make_shared<detail::client_thread>(std::exchange(options.on_wake, {}))),
+          loop(thread->loop),
+          on_error(loop.keep(std::exchange(options.on_error, {}))),
+          on_closed(loop.keep(std::exchange(options.on_closed, {}))),
+          core(thread, std::move(connection), options.publisher) {}
+
+    /// Calls the program's callback for the end of an operation. If there is none, a failure goes
+    /// to `on_error`. Only for jobs of the loop.
+    template <class Callback, class... Results>
+    void complete(dispatch_queue::key<Callback> key, std::string_view subject, const failure& fault,
+                  Results&&... results) {
+        if (const auto done = loop.take(key); *done)
+            (*done)(fault, std::forward<Results>(results)...);
+        else if (fault)
+            report(subject, fault);
+    }
+
+    void report_outcome(dispatch_queue::key<callback<publish_outcome>> key,
+                        publish_outcome outcome) {
+        --unconfirmed_count;
+        if (const auto done = loop.take(key); *done)
+            (*done)(std::move(outcome));
+        else if (!outcome.confirmed())
+            report("a message was not confirmed",
+                   detail::failure_with(outcome.code(), to_string(outcome)));
+    }
+
+    void report(std::string_view subject, const failure& fault) const {
+        if (const auto handler = dispatch_queue::get(on_error); *handler)
+            return (*handler)(fault);
+        const auto line = "taskwire: " + std::string{subject} + ": " + describe(fault);
+        (void)std::fputs((printable(line) + '\n').c_str(), stderr);
+    }
+
+    template <class Method>
+    void settle(proto::channel_id channel, const Method& method) {
+        thread->post([this, channel, method] { core.consumers().settle(channel, method); });
+    }
+
+    void shut_down(time_point deadline) {
+        thread->post([this] { core.shut_down(shutdown_time_max / 2); });
+        thread->join(deadline);
+    }
+
+    loop_options options; ///< without its callbacks
+    const std::shared_ptr<detail::client_thread> thread;
+    dispatch_queue& loop;
+    const dispatch_queue::key<failure_handler> on_error;
+    const dispatch_queue::key<failure_handler> on_closed;
+    detail::loop_core core;
+
+    std::atomic<std::size_t> unconfirmed_count = 0;
+    std::atomic<std::uint64_t> last_consumer = 0;
+    std::atomic<bool> is_closing = false;
+    std::atomic<bool> is_closed = false;
+    const detail::process_mark origin{};
+    /// `std::exit` does not destroy a local client.
+    detail::exit_listener at_exit = [this](time_point deadline) { shut_down(deadline); };
+};
+
+loop_client::loop_client(client_options options, loop_options loop)
+    : state_(std::make_shared<state>(std::move(options), std::move(loop))) {
+    auto& self = *state_;
+    detail::process_mark::watch_forks();
+    detail::notify_at_exit(std::shared_ptr<detail::exit_listener>{state_, &self.at_exit});
+    self.thread->post([&self] {
+        self.core.start([&self](const failure& reason) {
+            self.loop.post([&self, reason] {
+                self.is_closed = true;
+                self.complete(self.on_closed, "the client has ended", reason);
+            });
+        });
+    });
+    self.thread->start(state_);
+}
+
+/// In a forked child the state is never destroyed: the parent's thread still owns it.
+loop_client::~loop_client() {
+    if (state_->origin.is_inherited())
+        return;
+    const detail::cancellation_deferred uninterrupted;
+    state_->loop.close();
+    state_->shut_down(detail::deadline_after(shutdown_time_max));
+}
+
+loop_client::state& loop_client::usable_state() const {
+    if (state_->origin.is_inherited())
+        detail::throw_unusable_handle(/*is_empty=*/false);
+    return *state_;
+}
+
+#if !defined(_WIN32)
+int loop_client::descriptor() const {
+    return usable_state().loop.descriptor();
+}
+#endif
+
+bool loop_client::dispatch() {
+    auto& self = usable_state();
+    const auto owner = state_; // a callback may destroy this client
+    try {
+        self.loop.run(self.options.dispatch_count_max, self.options.dispatch_time_max);
+    } catch (...) {
+        self.thread->wake_loop();
+        throw;
+    }
+    const bool has_more = self.loop.is_due();
+    if (has_more)
+        self.thread->wake_loop();
+    return has_more;
+}
+
+void loop_client::send(proto::encoded_method method,
+                       callback<const failure&, detail::loop_reply&&> on_reply) {
+    auto& self = usable_state();
+    const auto done = [&self, id = method.id, key = self.loop.keep(std::move(on_reply))](
+                          const failure& fault, const proto::event::reply* answer) {
+        auto copy = fault ? detail::loop_reply{} : copy_reply(id, *answer, self.core.queue_names());
+        self.loop.post([&self, id, key, fault, copy = std::move(copy)]() mutable {
+            self.complete(key, spec::method_name(id), fault, std::move(copy));
+        });
+    };
+    self.thread->post([&self, method = std::move(method), done]() mutable {
+        self.core.request(std::move(method), done);
+    });
+}
+
+void loop_client::request(const spec::basic::get& method, callback<const failure&, got> on_reply) {
+    send(proto::encode_method(method),
+         [done = std::move(on_reply)](const failure& fault, detail::loop_reply&& answer) mutable {
+             done(fault, std::move(answer.message));
+         });
+}
+
+void loop_client::publish(const spec::basic::publish& method,
+                          const spec::basic::properties& properties, body_view body,
+                          callback<publish_outcome> on_outcome) {
+    auto& self = usable_state();
+    detail::outgoing message{method, properties, detail::offered_body{body}};
+    const auto done = [&self,
+                       key = self.loop.keep(std::move(on_outcome))](publish_outcome&& outcome) {
+        self.loop.post([&self, key, outcome = std::move(outcome)]() mutable {
+            self.report_outcome(key, std::move(outcome));
+        });
+    };
+    ++self.unconfirmed_count;
+    self.thread->post([&self, message = std::move(message), done]() mutable {
+        self.core.publish(std::move(message), done);
+    });
+}
+
+std::size_t loop_client::unconfirmed_count() const {
+    return usable_state().unconfirmed_count;
+}
+
+loop_client::consumer_id loop_client::consume(std::string_view queue,
+                                              const consumer_options& options,
+                                              callback<delivery> on_delivery,
+                                              callback<const failure&> on_end) {
+    auto& self = usable_state();
+    if (!on_delivery || options.on_demand)
+        throw error{
+            detail::failure_with(make_error_code(std::errc::invalid_argument),
+                                 "consume needs a callback, and does not support on_demand")};
+    const auto delivery_key = self.loop.keep(std::move(on_delivery));
+    const auto deliver = [&self, delivery_key](delivery&& message) {
+        if (!self.is_closing)
+            dispatch_queue::get(delivery_key)->call_in_place(std::move(message));
+    };
+    const auto end = [&self, delivery_key, end_key = self.loop.keep(std::move(on_end)),
+                      subject = "the consumer of '" + std::string{queue} +
+                                "' has ended"](const failure& reason) {
+        self.loop.post([&self, delivery_key, end_key, subject, reason] {
+            const auto finished_callback = self.loop.take(delivery_key);
+            self.complete(end_key, subject, reason);
+        });
+    };
+    const auto number = ++self.last_consumer;
+    self.thread->post([&self, number, wanted = detail::consumer_request{queue, options}, deliver,
+                       end] { self.core.consume(number, wanted, {deliver, end}); });
+    return {number};
+}
+
+void loop_client::cancel(consumer_id consumer) {
+    auto& self = usable_state();
+    self.thread->post([&self, consumer] { self.core.cancel(consumer.number); });
+}
+
+void loop_client::ack(delivery_id message) {
+    usable_state().settle(message.channel, spec::basic::ack{message.delivery_tag});
+}
+
+void loop_client::ack_up_to(delivery_id message) {
+    usable_state().settle(message.channel, spec::basic::ack{message.delivery_tag, true});
+}
+
+void loop_client::nack(delivery_id message, bool requeue) {
+    usable_state().settle(message.channel, spec::basic::nack{message.delivery_tag, false, requeue});
+}
+
+void loop_client::reject(delivery_id message, bool requeue) {
+    usable_state().settle(message.channel, spec::basic::reject{message.delivery_tag, requeue});
+}
+
+void loop_client::close() {
+    auto& self = usable_state();
+    self.is_closing = true;
+    self.thread->post([&self] { self.core.close(self.options.drain_timeout); });
+}
+
+bool loop_client::is_closed() const {
+    return usable_state().is_closed;
+}
+
+} // namespace taskwire

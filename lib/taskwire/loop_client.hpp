@@ -1,0 +1,165 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <taskwire/body_view.hpp>
+#include <taskwire/client_options.hpp>
+#include <taskwire/consumer_options.hpp>
+#include <taskwire/detail/callback.hpp>
+#include <taskwire/message.hpp>
+#include <taskwire/message_properties.hpp>
+#include <taskwire/owned.hpp>
+#include <taskwire/publish_outcome.hpp>
+#include <taskwire/publisher_options.hpp>
+#include <taskwire/version.hpp>
+
+namespace taskwire {
+namespace detail {
+
+/// The reply to any request, on its way to the loop's thread. One member is set.
+struct loop_reply {
+    owned<spec::queue::declare_ok> queue{};
+    got message{};
+    std::string arguments{};
+};
+
+template <class Reply>
+owned<Reply> only_reply(wire::method_list<Reply>);
+
+} // namespace detail
+
+/// The options that a `loop_client` has beside its `client_options`.
+struct loop_options {
+    /// For a loop that does not watch `descriptor`: make it call `dispatch` soon. This is the only
+    /// callback that runs on the client's thread. It must not block, throw or use the client.
+    std::function<void()> on_wake{};
+    /// Gets each failure that has no callback of its own. If empty, these are printed to stderr.
+    std::function<void(const failure&)> on_error{};
+    /// Called once when the client has ended, after the callbacks of all earlier calls. The failure
+    /// is empty after an orderly `close`.
+    std::function<void(const failure&)> on_closed{};
+    /// The limits of `publish`, and what it does when the connection is lost.
+    publisher_options publisher{};
+    /// How long `close` waits for replies and confirms.
+    std::chrono::milliseconds drain_timeout{5'000};
+    /// One `dispatch` runs no more callbacks than this, but at least one.
+    std::size_t dispatch_count_max = 256;
+    /// It starts no further callback after this time.
+    std::chrono::milliseconds dispatch_time_max{5};
+};
+
+/// A client for a program with an event loop of its own, such as `poll`, libuv or Qt. The
+/// connection runs and recovers on the client's thread. The program's callbacks run only inside
+/// `dispatch`.
+///
+/// No call waits. `request`, `consume` and `publish` take effect when there is a connection, and
+/// when all earlier calls of `request` and `consume` are answered.
+///
+/// *Lifetimes*: arguments need to live only for the call. A callback may destroy the client.
+/// *Thread safety*: `dispatch` and the destructor on the loop's thread; all else from any thread.
+/// *Errors*: callbacks get them. In a forked child, calls throw `taskwire::error`.
+class loop_client {
+  public:
+    /// Like `std::function`, but it also accepts a lambda that has captured a `delivery`.
+    template <class... Arguments>
+    using callback = detail::sized_callback<48, Arguments...>;
+    /// The reply to a method: `owned<spec::queue::purge_ok>` for `spec::queue::purge`.
+    template <class Method>
+    using reply = decltype(detail::only_reply(typename Method::replies{}));
+
+    /// Identifies a consumer for `cancel`.
+    struct consumer_id {
+        std::uint64_t number = 0; ///< 0: none
+    };
+
+    /// Starts to connect, and keeps trying for `recovery.start_for`: by default forever.
+    explicit loop_client(client_options options, loop_options loop = {});
+    /// From one URI, or several separated by commas. Throws `std::system_error` for an invalid one.
+    explicit loop_client(std::string_view uris, loop_options loop = {})
+        : loop_client(client_options::from_uri(uris), std::move(loop)) {}
+    loop_client(const loop_client&) = delete;
+    loop_client& operator=(const loop_client&) = delete;
+    /// Destroys all callbacks without calling them. Unless the client has closed, it then waits up
+    /// to one second for the broker to take the last acknowledgements and messages.
+    ~loop_client();
+
+#if !defined(_WIN32)
+    /// Becomes readable when `dispatch` has work. It stays the same for the client's life. Do not
+    /// read it or close it.
+    [[nodiscard]] int descriptor() const;
+#endif
+    /// Runs the callbacks that are due, within the limits of `loop_options`. Returns true if some
+    /// are left; the loop is then woken again. Inside a callback it does nothing.
+    /// *Errors*: passes a callback's exception on; the other callbacks stay due.
+    bool dispatch();
+
+    /// Sends a method. What it declares or binds is restored after a loss, even if the loss
+    /// interrupts it. It waits for a connection for `client_options::request_wait` if that is set,
+    /// and otherwise for as long as the client tries to connect.
+    template <proto::requestable Method>
+    void request(const Method& method, callback<const failure&, reply<Method>> on_reply = {}) {
+        static_assert(!std::same_as<Method, spec::basic::consume>, "use consume");
+        if (!on_reply)
+            return send(proto::encode_method(method), {});
+        send(proto::encode_method(method),
+             [done = std::move(on_reply)](const failure& fault,
+                                          detail::loop_reply&& answer) mutable {
+                 if constexpr (std::same_as<Method, spec::queue::declare>)
+                     done(fault, std::move(answer.queue));
+                 else
+                     done(fault, fault ? reply<Method>{} : reply<Method>{answer.arguments});
+             });
+    }
+    /// Takes one message, to be settled by `ack`, `nack` or `reject`.
+    void request(const spec::basic::get& method, callback<const failure&, got> on_reply);
+
+    /// Publishes a message with a confirm. Without a callback, an outcome other than `confirmed`
+    /// goes to `on_error`.
+    void publish(const spec::basic::publish& method, const spec::basic::properties& properties,
+                 body_view body, callback<publish_outcome> on_outcome = {});
+    /// The number of published messages whose outcome `dispatch` has not reported yet.
+    [[nodiscard]] std::size_t unconfirmed_count() const;
+
+    /// Starts a consumer on a channel of its own. `on_end` is called once, after the last delivery:
+    /// with an empty failure after `cancel` or `close`, and otherwise with the reason.
+    /// *Errors*: throws `taskwire::error` for `consumer_options::on_demand`.
+    consumer_id consume(std::string_view queue, const consumer_options& options,
+                        callback<delivery> on_delivery, callback<const failure&> on_end = {});
+    /// Ends a consumer. It still gets the deliveries that the broker has already sent, and they can
+    /// be settled after its end.
+    void cancel(consumer_id consumer);
+
+    /// Acknowledges a delivery. Like the next three it does nothing if the delivery is settled, or
+    /// if the broker has taken it back.
+    void ack(delivery_id message);
+    /// Also acknowledges all earlier deliveries of the same consumer.
+    void ack_up_to(delivery_id message);
+    /// Returns a delivery to its queue, or else discards or dead-letters it.
+    void nack(delivery_id message, bool requeue);
+    /// The same with basic.reject.
+    void reject(delivery_id message, bool requeue);
+
+    /// Stops deliveries at once, waits up to `drain_timeout` for replies and confirms, closes the
+    /// connection, and then calls `on_closed`. Meanwhile deliveries can be settled; other calls
+    /// fail.
+    void close();
+    /// True once `dispatch` has reported the client's end: see `loop_options::on_closed`.
+    [[nodiscard]] bool is_closed() const;
+
+  private:
+    struct state;
+
+    state& usable_state() const;
+    void send(proto::encoded_method method,
+              callback<const failure&, detail::loop_reply&&> on_reply);
+
+    std::shared_ptr<state> state_;
+};
+
+} // namespace taskwire

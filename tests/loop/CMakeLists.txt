@@ -1,0 +1,31 @@
+# taskwire::loop_client and its examples.
+if(NOT TARGET taskwire_client)
+    return()
+endif()
+
+add_executable(loop_test closing_test.cpp consuming_test.cpp dispatch_test.cpp order_test.cpp)
+target_link_libraries(loop_test PRIVATE taskwire_test_main taskwire_scripted_server)
+taskwire_add_test(loop.scripted fast COMMAND loop_test)
+
+if(TASKWIRE_LIBRARY_TESTS_ONLY OR NOT TASKWIRE_EXTRA_TESTS)
+    return()
+endif()
+
+find_package(PkgConfig REQUIRED)
+pkg_check_modules(LIBUV REQUIRED IMPORTED_TARGET libuv)
+pkg_check_modules(QT REQUIRED IMPORTED_TARGET Qt6Core)
+add_library(main_thread_check OBJECT main_thread_check.cpp)
+target_link_libraries(main_thread_check PRIVATE taskwire_build)
+foreach(name IN ITEMS loop_hello loop_poll loop_libuv loop_qt)
+    add_executable(${name} ${PROJECT_SOURCE_DIR}/lib/examples/${name}.cpp)
+    target_link_libraries(${name} PRIVATE taskwire::client taskwire_build main_thread_check)
+    set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+endforeach()
+target_link_libraries(loop_libuv PRIVATE PkgConfig::LIBUV)
+target_sources(loop_qt PRIVATE after_qt.cpp)
+target_link_libraries(loop_qt PRIVATE PkgConfig::QT)
+target_compile_options(loop_qt PRIVATE -fPIC)
+taskwire_add_test(loop.examples extra OWN_BROKER
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py $<TARGET_FILE_DIR:loop_hello>
+        ${broker_sh}
+    PROGRAMS loop_poll loop_libuv loop_qt)
