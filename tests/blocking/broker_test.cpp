@@ -166,7 +166,8 @@ TEST_CASE_FIXTURE(with_queue, "a reply that the broker refuses fails only its ow
     const auto rpc = client.open_rpc_client();
     const auto call = [&] { return rpc.call({.routing_key = queue}, {}, ""); };
     auto failing = aside([&] { return thrown_by(call); });
-    CHECK(requests.reply(requests.next().value(), "", {.expiration = "soon"}).status() == kind::refused);
+    CHECK(requests.reply(requests.next().value(), "", {.expiration = "soon"}).status() ==
+          kind::refused);
     const auto failure = failing.get();
     CHECK(failure.code() == errc::call_failed);
     CHECK(says(failure, "invalid expiration"));

@@ -49,7 +49,8 @@ std::string stderr_with(const client_options& options) {
     request_and_answer(pair, basic::qos{.prefetch_count = 5}, basic::qos_ok{}, true);
     request_and_answer(pair, basic::qos{.prefetch_count = 6}, basic::qos_ok{}, false);
     for (const std::string_view name : {"a\nb", "c"})
-        request_and_answer(pair, spec::queue::declare{.queue = name}, spec::queue::declare_ok{name}, false);
+        request_and_answer(pair, spec::queue::declare{.queue = name}, spec::queue::declare_ok{name},
+                           false);
     pair.far.hang_up();
     pair.accept();
     for (int count = 0; count < 2; ++count) {

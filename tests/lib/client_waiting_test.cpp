@@ -43,7 +43,8 @@ TEST_SUITE("client") {
         with.lose();
         const auto start = std::chrono::steady_clock::now();
         auto first = with.near.request(purge_jobs, use_future);
-        CHECK(failure_of(with.near.request(purge_jobs, use_future)).code() == errc::connection_lost);
+        CHECK(failure_of(with.near.request(purge_jobs, use_future)).code() ==
+              errc::connection_lost);
         CHECK(failure_of(std::move(first)).code() == errc::connection_lost);
         CHECK((std::chrono::steady_clock::now() - start >= 30ms));
     }
@@ -81,8 +82,8 @@ TEST_SUITE("client") {
         with.far.expect<spec::basic::qos>();
         with.far.send(refused, spec::basic::qos_ok{});
         with.far.expect<spec::basic::consume>();
-        with.far.send(refused,
-                      spec::channel::close{404, "NOT_FOUND - no queue 'jobs' in vhost '/'", 60, 20});
+        with.far.send(
+            refused, spec::channel::close{404, "NOT_FOUND - no queue 'jobs' in vhost '/'", 60, 20});
         with.far.expect<spec::channel::close_ok>();
         accept_declaration();
         CHECK(with.start_consumer(with.far.open_channel()) == "jobs");

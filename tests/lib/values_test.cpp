@@ -29,7 +29,9 @@ taskwire::delivery delivery_with(const taskwire::spec::basic::properties& proper
                                  std::string_view body) {
     std::string list(2 + taskwire::wire::measure(properties).size, '\0');
     taskwire::wire::encode_properties(list.data(), properties);
-    return {{3, 9}, taskwire::spec::basic::deliver{"tag", 5, true, "in", "key"}, {properties, list, body}};
+    return {{3, 9},
+            taskwire::spec::basic::deliver{"tag", 5, true, "in", "key"},
+            {properties, list, body}};
 }
 
 /// A program that had its own overloads before the library did.
@@ -51,7 +53,8 @@ std::string to_string(taskwire::settle_result /*result*/) {
 
 std::string print_all() {
     std::ostringstream stream;
-    stream << taskwire::publish_outcome{} << status::nacked << to_string(taskwire::settle_result::sent);
+    stream << taskwire::publish_outcome{} << status::nacked
+           << to_string(taskwire::settle_result::sent);
     return stream.str();
 }
 
@@ -60,12 +63,14 @@ std::string print_all() {
 } // namespace
 
 TEST_CASE("the version macros agree with the project's version") {
-    CHECK(std::to_string(TASKWIRE_VERSION_MAJOR) + '.' + std::to_string(TASKWIRE_VERSION_MINOR) + '.' +
-              std::to_string(TASKWIRE_VERSION_PATCH) == PROJECT_VERSION);
+    CHECK(std::to_string(TASKWIRE_VERSION_MAJOR) + '.' + std::to_string(TASKWIRE_VERSION_MINOR) +
+              '.' + std::to_string(TASKWIRE_VERSION_PATCH) ==
+          PROJECT_VERSION);
 }
 
 TEST_CASE("an outcome is printed with its text, unless the program has its own overloads") {
-    const taskwire::publish_outcome returned{status::returned, taskwire::reply_code::no_route, "NO_ROUTE"};
+    const taskwire::publish_outcome returned{status::returned, taskwire::reply_code::no_route,
+                                             "NO_ROUTE"};
     CHECK(printed(returned.status()) == "returned");
     CHECK(printed(returned) == "returned: NO_ROUTE");
     CHECK(to_string(taskwire::publish_outcome{status::confirmed}) == "confirmed");
@@ -103,13 +108,15 @@ TEST_CASE("a body is whatever a string view accepts") {
 
 TEST_CASE("message_properties keeps every property of a delivery that is gone") {
     const taskwire::table headers{{"customer", 7}};
-    const taskwire::spec::basic::properties all{"type", "encoding", headers, 2,    9,      "correlation", "reply",
-                                      "1000", "id",       17,      "kind", "user", "application"};
+    const taskwire::spec::basic::properties all{"type",        "encoding", headers,      2,    9,
+                                                "correlation", "reply",    "1000",       "id", 17,
+                                                "kind",        "user",     "application"};
     const message_properties kept{delivery_with(all, "")};
     CHECK(static_cast<taskwire::spec::basic::properties>(kept) == all);
     CHECK(message_properties{all} == kept);
     const message_properties none;
-    CHECK(static_cast<taskwire::spec::basic::properties>(none) == taskwire::spec::basic::properties{});
+    CHECK(static_cast<taskwire::spec::basic::properties>(none) ==
+          taskwire::spec::basic::properties{});
 }
 
 TEST_CASE("a clone outlives its delivery") {

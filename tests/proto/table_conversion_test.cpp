@@ -43,7 +43,10 @@ TEST_CASE("a typed lookup converts a value of the right kind") {
 }
 
 TEST_CASE("a typed lookup returns nothing for what is absent, of another kind, or out of range") {
-    const table fields{{"count", 300}, {"negative", -1}, {"ratio", 0.5}, {"digits", "12"},
+    const table fields{{"count", 300},
+                       {"negative", -1},
+                       {"ratio", 0.5},
+                       {"digits", "12"},
                        {"huge", std::numeric_limits<std::int64_t>::max()}};
     CHECK_FALSE(fields.get<int>("absent"));
     CHECK_FALSE(fields.get<int>("digits"));

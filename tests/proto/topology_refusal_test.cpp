@@ -328,7 +328,8 @@ TEST_CASE("an entity that keeps vanishing, or cannot be declared, is given up") 
     CHECK(d.replay({{all[1], no_exchange}}).size() == 12);
     CHECK(texts_of(d.record.replay().failures) == lines{all[1]});
 
-    const close_reason forbidden{reply_code::access_refused, "ACCESS_REFUSED", true, x::declare::id};
+    const close_reason forbidden{reply_code::access_refused, "ACCESS_REFUSED", true,
+                                 x::declare::id};
     CHECK(d.replay({{all[0], forbidden}, {all[1], no_exchange}}) == all);
     CHECK(texts_of(d.record.replay().failures) == all);
 }
