@@ -69,7 +69,7 @@ class Examples(unittest.TestCase):
         self.assertEqual(subprocess.check_output([PROGRAMS / "forward"], timeout=PATIENCE_S), b"confirmed\n")
         _, properties, body = self.channel.basic_get("outbox", auto_ack=True)
         self.assertEqual((properties.message_id, properties.type, properties.headers, body),
-                         ("id", "hop-2", {"hops": 2, "own": "x"}, b"text"))
+                         ("id", "hop-2", {"hops": 2, "own": "x", "taskwire-sequence": 1}, b"text"))
 
     def test_the_importer_keeps_the_order(self):
         queue, lines = self.queue(), [str(each) for each in range(3000)]

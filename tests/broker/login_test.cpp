@@ -41,7 +41,7 @@ TEST_SUITE("login") {
                       .confirmed());
             CHECK(take(to.publish({.routing_key = queue}, {.user_id = "guest"}, "not mine",
                                   use_future))
-                      .what() == publish_outcome::kind::unknown);
+                      .what() == publish_outcome::kind::refused);
         }
         SUBCASE("without one the broker offers it all the same, and refuses it") {
             client_thread client;

@@ -77,12 +77,12 @@ TEST_SUITE("publish") {
         CHECK(second.what() == kind::nacked);
     }
 
-    TEST_CASE("a missing exchange: what was sent is unknown, with the broker's words") {
+    TEST_CASE("a missing exchange: a lone message is refused, with the broker's words") {
         on_broker with;
         const auto to = with.open_publisher();
         const auto outcome =
             take(to.publish({.exchange = "missing", .routing_key = "k"}, {}, "x", use_future));
-        CHECK(outcome.what() == kind::unknown);
+        CHECK(outcome.what() == kind::refused);
         CHECK(outcome.code() == reply_code::not_found);
         CHECK(outcome.text() == "NOT_FOUND - no exchange 'missing' in vhost '/'");
         CHECK(take(to.publish({.routing_key = "k"}, {}, "x", use_future)).what() == kind::refused);
