@@ -25,6 +25,8 @@ NOT_A_FUNCTION = re.compile(
 # A switch that only maps is a table, not a long function.
 TABLE_ROW = re.compile(r"^\s*(case .*:|return [^;]*;|case .*: return .*;)$")
 LEFT_OVER = re.compile(r"\b(TO" r"DO|FIX" r"ME|XX" r"X|HA" r"CK)\b")
+FORBIDDEN_MACRO = re.compile(
+    r"#\s*define\s+(?!TASKWIRE_(INLINE|LIFETIMEBOUND|OWNER|VIEW|VERSION_(MAJOR|MINOR|PATCH))\b|DOCTEST_|ASIO_)")
 MACHINE_PATH = re.compile(r"(^|[^A-Za-z0-9_.])/(work|root|home)/[A-Za-z]")
 
 
@@ -92,8 +94,8 @@ def forbidden(path, number, line):
     code = re.sub(r'"(\\.|[^"\\])*"', '""', line).split("//")[0]
     if re.search(r"\bvirtual\b", code):
         yield number, "virtual: type erasure is in detail/callback.hpp"
-    if re.search(r"#\s*define\s+(?!TASKWIRE_INLINE|DOCTEST_|ASIO_)", code):
-        yield number, "a macro other than the inline attribute"
+    if FORBIDDEN_MACRO.search(code):
+        yield number, "a macro other than an attribute or the version"
     if "tests" not in path.parts and AWAITED_IN_PLACE.search(code):
         yield number, "an awaited temporary in a condition or co_return: name its result first"
     in_proto = "proto" in path.parts[:-1] and "tests" not in path.parts
