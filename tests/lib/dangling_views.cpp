@@ -7,12 +7,13 @@ taskwire::message_properties make_properties();
 void use(std::string_view text);
 
 void dangling() {
-    const auto body = next().body();                       // expected-warning {{temporary}}
-    const auto bytes = next().body_bytes();                // expected-warning {{temporary}}
-    const auto key = next().routing_key();                 // expected-warning {{temporary}}
-    const auto headers = next().headers();                 // expected-warning {{temporary}}
-    const auto properties = next().properties();           // expected-warning {{temporary}}
-    const taskwire::table_view fields = taskwire::table{}; // expected-warning {{temporary}}
+    const auto body = next().body();             // expected-warning {{temporary}}
+    const auto bytes = next().body_bytes();      // expected-warning {{temporary}}
+    const auto key = next().routing_key();       // expected-warning {{temporary}}
+    const auto headers = next().headers();       // expected-warning {{temporary}}
+    const auto properties = next().properties(); // expected-warning {{temporary}}
+    // expected-warning@+1 2 {{will be destroyed}}
+    const taskwire::table_view fields = taskwire::table{};
     // expected-warning@+1 {{temporary}}
     const taskwire::spec::basic::properties view = make_properties();
 }
