@@ -266,17 +266,17 @@ TEST_CASE("exchanges that vanish during a replay are declared again, with their 
     d.note(x::bind{.destination = "inner", .source = "outer"});
     d.note(q::declare{.exclusive = true});
     d.note(q::bind{.queue = "amq.gen-1", .exchange = "inner"});
-    const auto all = d.replay();
+    const auto all = d.replay(); // ends with the exchange.bind again, when "inner" is pinned
     d.record.begin_replay(/*is_last=*/true);
     refuse_after(d.record, 4, not_found("exchange 'inner'"));
     refuse_after(d.record, 1, not_found("exchange 'outer'"));
-    CHECK(d.go_on() == lines{all[0], all[2], all[4]});
+    CHECK(d.go_on() == lines{all[0], all[2], all[4], all[2]});
     CHECK(d.record.replay().restored == 5);
     CHECK(d.record.replay().failures.empty());
 
     d.record.begin_replay();
     refuse_after(d.record, 2, not_found("exchange 'inner'"));
-    CHECK(d.go_on() == lines{all[1], all[2], all[3], all[4]});
+    CHECK(d.go_on() == lines{all[1], all[2], all[3], all[4], all[2]});
 }
 
 TEST_CASE("an exchange that vanishes while its queue is locked is declared again by the retry") {
@@ -308,6 +308,43 @@ TEST_CASE("a queue that a binding or a consumer finds missing is declared again"
         CHECK(d.record.consumer_refused("mine", not_found("queue 'mine'")));
     CHECK(d.go_on() == all);
     CHECK(d.record.replay().restored == 3);
+}
+
+TEST_CASE("bindings to auto-delete entities are sent again, from the consumer upstream") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "inner", .auto_delete = true});
+    d.note(x::bind{.destination = "inner", .source = "outer"});
+    d.note(q::declare{.queue = "shared", .auto_delete = true});
+    d.note(q::bind{.queue = "shared", .exchange = "inner"});
+    d.record.consumer_began("shared");
+    const auto all = d.replay();
+    REQUIRE(all.size() == 4);
+    d.record.consumer_restored("shared");
+    SUBCASE("once for all consumers") {
+        CHECK(d.go_on() == lines{all[3], all[1]});
+        d.record.consumer_restored("shared");
+    }
+    SUBCASE("unless no channel is left") {
+        refuse_after(d.record, 0, {errc::channels_exhausted, {}, false, {}});
+    }
+    CHECK(d.go_on().empty());
+    CHECK(d.record.replay().restored == 4);
+    CHECK(d.record.replay().failures.empty());
+}
+
+TEST_CASE("bindings to a queue that no old connection can delete are sent once") {
+    for (const auto& queue :
+         {q::declare{.queue = "mine"}, q::declare{.auto_delete = true},
+          q::declare{.queue = "mine", .exclusive = true, .auto_delete = true}}) {
+        refusing_topology d;
+        const auto name = queue.queue.empty() ? d.reply.queue : queue.queue;
+        d.note(queue);
+        d.note(q::bind{.queue = name, .exchange = "news"});
+        d.record.consumer_began(name);
+        CHECK(d.replay().size() == 2);
+        d.record.consumer_restored(name);
+        CHECK(d.go_on().empty());
+    }
 }
 
 TEST_CASE("a binding that was recorded before its exchange waits for the declaration") {

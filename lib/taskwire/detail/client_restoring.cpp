@@ -82,7 +82,7 @@ void client_core::send_step(std::shared_ptr<channel_core> on) {
     if (!step) {
         if (on)
             on->release();
-        return consumers_without_queue_.empty() ? restore_members() : restore_consumers_again();
+        return restoring_ == 0 ? restore_members() : restore_consumers_again();
     }
     if (!on)
         return open_channel(0, [self = shared_from_this(), of = session_](
@@ -144,7 +144,7 @@ void client_core::restore_members() {
     bind_members(publishers);
 }
 
-/// Their queues had vanished, and have been declared again.
+/// Starts the consumers whose queues had vanished, and have been declared again.
 void client_core::restore_consumers_again() {
     for (const auto id : std::exchange(consumers_without_queue_, {})) {
         const auto found = consumers_.find(id);
@@ -179,7 +179,7 @@ void client_core::restore_next_consumer() {
 void client_core::restored_one() {
     if (restoring_ == 0)
         return;
-    if (restoring_ == 1 && !consumers_without_queue_.empty())
+    if (restoring_ == 1 && (!consumers_without_queue_.empty() || topology_.next_step()))
         return send_step(nullptr); // `restoring_` stays above 0, so new members are still bound
     if (--restoring_ != 0)
         return;
@@ -313,10 +313,12 @@ void client_core::on_consumer_started(member_id which, const std::shared_ptr<cha
         return;
     const auto core = found->second.core;
     auto opened = std::move(found->second.opened);
-    if (restoring_ > 0 && what)
+    if (restoring_ > 0 && what) {
         report_.failures.push_back({"basic.consume " + core->queue_name(), reason_of(what)});
-    else if (restoring_ > 0)
+    } else if (restoring_ > 0) {
         ++report_.consumers;
+        topology_.consumer_restored(core->queue_name());
+    }
     if (what)
         core->end(what);
     if (opened)

@@ -33,6 +33,9 @@ namespace taskwire::proto {
 /// The broker may notice the old connection's end in the middle of a replay, and then deletes
 /// auto-delete queues and exchanges that the replay has already declared. So when a step or a
 /// consumer finds a recorded entity missing, that entity and its bindings are replayed again.
+/// No step fails if another client has declared the entity in between, yet our bindings to it are
+/// gone. So they are sent once more when it is *pinned*: when a consumer or a lasting binding of
+/// the new connection prevents its deletion.
 ///
 /// It drops what the broker deletes by itself: bindings with their queue or exchange, an
 /// auto-delete queue with its last consumer, an auto-delete exchange with its last binding. Passive
@@ -96,6 +99,8 @@ class topology {
     /// The broker has refused a restored consumer. True if its queue is missing and `next_step`
     /// will declare it again: start the consumer once more after those steps.
     bool consumer_refused(std::string_view queue, const close_reason& reason);
+    /// A consumer has started again. `next_step` may then have further steps.
+    void consumer_restored(std::string_view queue);
     /// The result of the present or last replay.
     const report& replay() const { return report_; }
 
@@ -122,6 +127,8 @@ class topology {
         std::string arguments; ///< of declare or bind
         std::string name;      ///< present name of what is declared
         std::optional<close_reason> set_aside;
+
+        bool is_binding() const { return what != role::exchange && what != role::queue; }
     };
     using node_keys = std::vector<std::string>;
     /// An exchange or a queue: recorded itself, or only named by a binding or a consumer.
@@ -166,6 +173,9 @@ class topology {
 
     // topology_replay.cpp
     void begin_pass(bool is_last);
+    bool may_succeed(place position) const;
+    bool may_vanish(kind type, std::string_view name) const;
+    void pin(kind type, std::string_view name);
     bool repeat(kind type, std::string_view name);
     bool repeat_missing_end(const entry& refused, const close_reason& reason);
     bool may_pass(const entry& refused, const close_reason& why) const;
@@ -189,6 +199,7 @@ class topology {
     std::set<place> skipped_;                 ///< cannot succeed in this replay, and were reported
     std::set<place> put_off_;                 ///< to be tried again
     std::map<place, unsigned> repeat_counts_; ///< of declarations that this replay found missing
+    std::set<place> pinned_;                  ///< auto-delete entities that this connection uses
     bool is_retry_ = false;
     bool is_last_ = false;
     report report_;

@@ -47,6 +47,7 @@ void topology::begin_replay(bool is_last) {
     begin_pass(is_last);
     is_retry_ = false;
     last_.clear();
+    pinned_.clear();
     for (const auto& [which, each] : entries_)
         if (each.set_aside)
             report_.failures.push_back({method_at(which), *each.set_aside});
@@ -77,7 +78,14 @@ std::optional<topology::renaming> topology::step_succeeded(std::string_view repl
     restored_.insert(step_);
     report_.restored = restored_.size();
     const auto found = entries_.find(step_);
-    if (found == entries_.end() || found->second.what != role::queue ||
+    if (found == entries_.end())
+        return std::nullopt;
+    if (found->second.is_binding()) {
+        const auto ends = parse_binding(found->second);
+        if (!may_vanish(destination_kind(ends.what), ends.destination))
+            pin(kind::exchange, ends.source);
+    }
+    if (found->second.what != role::queue ||
         !decoded<q::declare>(found->second.arguments).queue.empty())
         return std::nullopt;
     renaming change{found->second.name, std::string{decoded<q::declare_ok>(reply_arguments).queue}};
@@ -93,9 +101,7 @@ std::optional<topology::renaming> topology::step_succeeded(std::string_view repl
 bool topology::may_pass(const entry& refused, const close_reason& why) const {
     if (is_last_)
         return false;
-    const bool is_binding =
-        refused.what == role::queue_binding || refused.what == role::exchange_binding;
-    if (is_binding && names_missing_exchange(why)) {
+    if (refused.is_binding() && names_missing_exchange(why)) {
         const auto ends = parse_binding(refused);
         return may_still_come(ends.source) ||
                (refused.what == role::exchange_binding && may_still_come(ends.destination));
@@ -114,6 +120,42 @@ bool topology::may_still_come(std::string_view exchange) const {
            put_off_.contains(found->second.declared);
 }
 
+bool topology::may_succeed(place position) const {
+    return !skipped_.contains(position) && !entries_.at(position).set_aside;
+}
+
+/// True if the end of an old connection can still delete the entity. An exclusive or server-named
+/// queue is never the old connection's, and a queue that has had no consumer is not deleted.
+bool topology::may_vanish(kind type, std::string_view name) const {
+    const auto found = nodes_.find(key_of(type, name));
+    if (found == nodes_.end())
+        return false;
+    const node& entity = found->second;
+    if (!entity.auto_delete || pinned_.contains(entity.declared))
+        return false;
+    return type == kind::exchange ||
+           (entity.consumers != 0 && !entity.server_named &&
+            !decoded<q::declare>(entries_.at(entity.declared).arguments).exclusive);
+}
+
+/// Makes the bindings to the entity due again. Each of them then pins its source.
+void topology::pin(kind type, std::string_view name) {
+    if (!may_vanish(type, name))
+        return;
+    const node& entity = nodes_.at(key_of(type, name));
+    pinned_.insert(entity.declared);
+    for (const place position : entity.bindings) {
+        const auto ends = parse_binding(entries_.at(position));
+        if (destination_kind(ends.what) == type && ends.destination == name &&
+            may_succeed(position))
+            unsent_.insert(position);
+    }
+}
+
+void topology::consumer_restored(std::string_view queue) {
+    pin(kind::queue, queue);
+}
+
 /// Makes a missing entity due again, with the bindings that the broker has deleted with it. False
 /// if it is not ours to declare, cannot be declared, or has vanished too often.
 bool topology::repeat(kind type, std::string_view name) {
@@ -121,9 +163,6 @@ bool topology::repeat(kind type, std::string_view name) {
     if (found == nodes_.end() || found->second.declared == 0)
         return false;
     const place declaration = found->second.declared;
-    const auto may_succeed = [this](place position) {
-        return !skipped_.contains(position) && !entries_.at(position).set_aside;
-    };
     if (!may_succeed(declaration) ||
         (!unsent_.contains(declaration) && ++repeat_counts_[declaration] > repeat_count_max))
         return false;
@@ -133,6 +172,7 @@ bool topology::repeat(kind type, std::string_view name) {
             restored_.erase(position);
         }
     };
+    pinned_.erase(declaration);
     send_again(declaration);
     for (const place position : found->second.bindings)
         send_again(position);
@@ -143,7 +183,7 @@ bool topology::repeat(kind type, std::string_view name) {
 /// Repeats the end of a binding that the broker did not find. The declaration is the next step,
 /// even if the binding was recorded first.
 bool topology::repeat_missing_end(const entry& refused, const close_reason& reason) {
-    if (refused.what != role::queue_binding && refused.what != role::exchange_binding)
+    if (!refused.is_binding())
         return false;
     const auto repeat_first = [this](kind type, std::string_view name) {
         if (!repeat(type, name))
@@ -175,6 +215,10 @@ void topology::step_failed(const close_reason& why) {
     const auto found = entries_.find(step_);
     if (found == entries_.end() || repeat_missing_end(found->second, why))
         return;
+    if (why.code == errc::channels_exhausted && restored_.contains(step_))
+        return; // it was only repeated as a precaution
+    restored_.erase(step_);
+    report_.restored = restored_.size();
     const bool waits = may_pass(found->second, why);
     auto& told = waits ? report_.put_off : report_.failures;
     const auto note = [&](place which) {
