@@ -7,7 +7,7 @@ get_target_property(machines taskwire_proto SOURCES)
 list(TRANSFORM machines PREPEND ${PROJECT_SOURCE_DIR}/proto/)
 add_executable(simulate main.cpp world.cpp scenario.cpp link.cpp broker.cpp session.cpp
     session_channel.cpp network.cpp client.cpp client_events.cpp producer.cpp worker.cpp
-    regressions.cpp ../support/print.cpp ${machines})
+    subscriber.cpp regressions.cpp ../support/print.cpp ${machines})
 target_compile_options(simulate PRIVATE -UNDEBUG)
 target_compile_definitions(simulate PRIVATE
     $<TARGET_PROPERTY:taskwire_proto,COMPILE_DEFINITIONS>)

@@ -38,39 +38,62 @@ queue& broker::add_queue(queue each) {
 }
 
 bool broker::is_bound(const binding& each) const {
-    return std::any_of(bindings_.begin(), bindings_.end(), [&](const binding& known) {
-        return known.exchange == each.exchange && known.queue == each.queue &&
-               known.routing_key == each.routing_key;
-    });
+    return std::ranges::find(bindings_, each) != bindings_.end();
 }
 
 void broker::bind(binding each) {
+    if (auto* source = find_exchange(each.exchange))
+        source->was_bound = true;
     if (!is_bound(each))
         bindings_.push_back(std::move(each));
 }
 
 void broker::unbind(const binding& each) {
-    std::erase_if(bindings_, [&](const binding& known) {
-        return known.exchange == each.exchange && known.queue == each.queue &&
-               known.routing_key == each.routing_key;
-    });
+    std::erase(bindings_, each);
+    drop_unused_exchanges();
 }
 
 void broker::delete_queue(std::string_view name) {
     const std::string dying{name};
-    std::erase_if(bindings_, [&](const binding& known) { return known.queue == dying; });
+    std::erase_if(bindings_, [&](const binding& known) {
+        return !known.leads_to_exchange && known.destination == dying;
+    });
     std::erase_if(queues, [&](const auto& each) { return each->name == dying; });
+    drop_unused_exchanges();
 }
 
+/// An auto-delete exchange is deleted with the last binding from it. That removes the bindings to
+/// it, which may delete further exchanges.
+void broker::drop_unused_exchanges() {
+    const auto is_unused = [this](const exchange& source) {
+        return source.auto_delete && source.was_bound &&
+               std::ranges::count(bindings_, source.name, &binding::exchange) == 0;
+    };
+    while (std::erase_if(exchanges_, is_unused) != 0)
+        std::erase_if(bindings_, [this](const binding& known) {
+            return known.leads_to_exchange && find_exchange(known.destination) == nullptr;
+        });
+}
+
+/// No scenario has a cycle of exchanges, or two routes to one queue.
 std::vector<std::uint32_t> broker::route(const message& published, std::string_view exchange) {
     std::vector<std::uint32_t> copies;
-    for (const auto& each : bindings_) {
-        if (each.exchange != exchange || each.routing_key != published.routing_key)
-            continue;
-        const auto index = static_cast<std::uint32_t>(store_.size());
-        store_.push_back(published);
-        find_queue(each.queue)->ready.push_back(index);
-        copies.push_back(index);
+    std::vector sources{exchange};
+    while (!sources.empty()) {
+        const auto source = sources.back();
+        sources.pop_back();
+        for (const auto& each : bindings_) {
+            if (each.exchange != source || each.routing_key != published.routing_key)
+                continue;
+            if (each.leads_to_exchange) {
+                sources.emplace_back(each.destination);
+                continue;
+            }
+            const auto index = static_cast<std::uint32_t>(store_.size());
+            store_.push_back(published);
+            find_queue(each.destination)->ready.push_back(index);
+            copies.push_back(index);
+        }
     }
     return copies;
 }

@@ -43,6 +43,8 @@ struct queue {
 struct exchange {
     std::string name;
     bool durable = false;
+    bool auto_delete = false;
+    bool was_bound = false; ///< as a source
 };
 
 /// It belongs to a program that is not part of the model.
@@ -50,8 +52,11 @@ inline constexpr std::string_view foreign_exchange = "foreign";
 
 struct binding {
     std::string exchange;
-    std::string queue;
+    std::string destination;
     std::string routing_key;
+    bool leads_to_exchange = false;
+
+    friend bool operator==(const binding&, const binding&) = default;
 };
 
 /// How publishes are answered for a while.
@@ -113,6 +118,7 @@ class broker {
 
   private:
     void drop_unused();
+    void drop_unused_exchanges();
 
     std::vector<exchange> exchanges_;
     std::vector<binding> bindings_;

@@ -62,6 +62,7 @@ struct refusal {
 /// All that one seed decides in advance. Most seeds switch most features off, so that the others
 /// combine in unusual ways (swarm testing).
 struct scenario {
+    scenario() = default; ///< without delays and faults
     explicit scenario(dice& roll);
 
     // the task stream

@@ -233,6 +233,13 @@ void session::refuse(std::uint16_t number, reply_code code, std::string_view tex
     where.place = channel_place::closing;
 }
 
+void session::refuse_missing(std::uint16_t number, std::string_view kind, std::string_view name,
+                             method_id blamed) {
+    refuse(number, reply_code::not_found,
+           "NOT_FOUND - no " + std::string{kind} + " '" + std::string{name} + "' in vhost '/'",
+           blamed);
+}
+
 /// Refuses the queue for a while, with one of RabbitMQ's answers. Some close the connection.
 bool session::refuses_queue(std::uint16_t number, std::string_view name, method_id asked) {
     if (name != "jobs" || !refuses(refusal_kind::node))
@@ -252,7 +259,7 @@ queue* session::usable_queue(std::uint16_t number, std::string_view name, method
         return nullptr;
     auto* known = home_.find_queue(name);
     if (known == nullptr)
-        refuse(number, reply_code::not_found, "no queue");
+        refuse_missing(number, "queue", name, asked);
     else if (known->exclusive_to != nullptr && known->exclusive_to != this)
         refuse(number, reply_code::resource_locked, "exclusive elsewhere");
     else

@@ -99,6 +99,8 @@ class session {
     bool refuses(refusal_kind kind) const { return home_.options.refuses(kind, now_); }
     void refuse(std::uint16_t number, spec::reply_code code, std::string_view text,
                 method_id blamed = {});
+    void refuse_missing(std::uint16_t number, std::string_view kind, std::string_view name,
+                        method_id blamed);
     bool refuses_queue(std::uint16_t number, std::string_view name, method_id asked);
     queue* usable_queue(std::uint16_t number, std::string_view name, method_id asked);
 
@@ -106,6 +108,7 @@ class session {
     void on_channel_method(std::uint16_t number, method_id id, std::string_view arguments);
     bool is_trapped(method_id id);
     void on_exchange_method(std::uint16_t number, method_id id, std::string_view arguments);
+    void on_exchange_bind(std::uint16_t number, std::string_view arguments);
     void on_queue_method(std::uint16_t number, method_id id, std::string_view arguments);
     void on_queue_declare(std::uint16_t number, std::string_view arguments);
     void on_basic_method(std::uint16_t number, method_id id, std::string_view arguments);

@@ -64,7 +64,9 @@ bool session::is_trapped(method_id id) {
 }
 
 void session::on_exchange_method(std::uint16_t number, method_id id, std::string_view arguments) {
-    check(id == x::declare::id, "of exchanges only declare is used here");
+    if (id == x::bind::id)
+        return on_exchange_bind(number, arguments);
+    check(id == x::declare::id, "of exchanges only declare and bind are used here");
     const auto method = decoded<x::declare>(arguments);
     if (method.exchange == "extra" && refuses(refusal_kind::exchange_type))
         return close_connection(now_, reply_code::command_invalid, "unknown exchange type",
@@ -73,8 +75,20 @@ void session::on_exchange_method(std::uint16_t number, method_id id, std::string
     if (known != nullptr && known->durable != method.durable)
         return refuse(number, reply_code::precondition_failed, "inequivalent arg 'durable'");
     if (known == nullptr)
-        home_.add_exchange({std::string{method.exchange}, method.durable});
+        home_.add_exchange({std::string{method.exchange}, method.durable, method.auto_delete});
     write(number, x::declare_ok{});
+}
+
+void session::on_exchange_bind(std::uint16_t number, std::string_view arguments) {
+    const auto method = decoded<x::bind>(arguments);
+    for (const auto name : {method.source, method.destination})
+        if (home_.find_exchange(name) == nullptr)
+            return refuse_missing(number, "exchange", name, x::bind::id);
+    home_.bind({.exchange = std::string{method.source},
+                .destination = std::string{method.destination},
+                .routing_key = std::string{method.routing_key},
+                .leads_to_exchange = true});
+    write(number, x::bind_ok{});
 }
 
 void session::on_queue_method(std::uint16_t number, method_id id, std::string_view arguments) {
@@ -88,8 +102,7 @@ void session::on_queue_method(std::uint16_t number, method_id id, std::string_vi
     if (is_foreign ? refuses(refusal_kind::binding)
                    : home_.find_exchange(method.exchange) == nullptr) {
         home_.unbind(wanted); // it has ended with its exchange
-        return refuse(number, reply_code::not_found,
-                      "NOT_FOUND - no exchange '" + wanted.exchange + "' in vhost '/'", id);
+        return refuse_missing(number, "exchange", method.exchange, id);
     }
     if (usable_queue(number, method.queue, id) == nullptr)
         return;

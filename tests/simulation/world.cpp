@@ -6,6 +6,7 @@
 
 #include <simulation/client.hpp>
 #include <simulation/network.hpp>
+#include <simulation/subscriber.hpp>
 
 namespace taskwire::simulation {
 
@@ -54,6 +55,8 @@ class world {
             step();
             check(now_ <= closing_end, "all closes in time");
         }
+        if (roll_.chance(30))
+            run_subscribers(roll_, log_);
         return {log_.hash(), events_, now_ - beginning};
     }
 
