@@ -12,6 +12,7 @@
 
 #include <taskwire/connection.hpp>
 
+#include "patience.hpp"
 #include "server.hpp"
 
 // Windows defines them.
@@ -22,9 +23,6 @@ namespace taskwire::test {
 
 using asio::use_future;
 using namespace std::chrono_literals;
-
-/// Far above what a loaded machine needs.
-inline constexpr auto patience = 20s;
 
 /// The value of a future, if it comes in time: an operation that never completes fails the test
 /// instead of blocking it.
