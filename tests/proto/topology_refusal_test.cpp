@@ -347,6 +347,34 @@ TEST_CASE("bindings to a queue that no old connection can delete are sent once")
     }
 }
 
+TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are restored") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "late", .type = "fanout", .auto_delete = true});
+    d.note(q::bind{"jobs", "late", "1", {}});
+    const auto plain = d.replay();
+    d.record.set_exchange_guards(true);
+    const auto all = d.replay();
+    REQUIRE(all.size() == 4);
+    CHECK(all[1].starts_with("exchange.bind"));
+    CHECK(all[2] == plain[1]);
+    CHECK(all[3].starts_with("exchange.unbind"));
+    SUBCASE("the exchange has vanished before") {
+        d.record.begin_replay();
+        refuse_after(d.record, 1, no_exchange);
+        CHECK(d.go_on() == all);
+    }
+    SUBCASE("the guard is not permitted") {
+        const close_reason forbidden{reply_code::access_refused, "no", true, x::bind::id};
+        CHECK(d.replay({{all[1], forbidden}, {all[3], forbidden}}) == all);
+    }
+    SUBCASE("a plugin's exchange gets none") {
+        d.note(x::declare{.exchange = "late", .type = "x-random", .auto_delete = true});
+        CHECK(d.replay().size() == 2);
+    }
+    CHECK(d.record.replay().restored == 2);
+    CHECK(d.record.replay().failures.empty());
+}
+
 TEST_CASE("a binding that was recorded before its exchange waits for the declaration") {
     refusing_topology d;
     d.note(q::bind{"jobs", "late", "1", {}});

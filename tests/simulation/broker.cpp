@@ -41,6 +41,12 @@ bool broker::is_bound(const binding& each) const {
     return std::ranges::find(bindings_, each) != bindings_.end();
 }
 
+bool broker::has_self_binding() const {
+    return std::ranges::any_of(bindings_, [](const binding& known) {
+        return known.leads_to_exchange && known.destination == known.exchange;
+    });
+}
+
 void broker::bind(binding each) {
     if (auto* source = find_exchange(each.exchange))
         source->was_bound = true;
@@ -75,7 +81,7 @@ void broker::drop_unused_exchanges() {
         });
 }
 
-/// No scenario has a cycle of exchanges, or two routes to one queue.
+/// No message meets a cycle of exchanges, or two routes to one queue.
 std::vector<std::uint32_t> broker::route(const message& published, std::string_view exchange) {
     std::vector<std::uint32_t> copies;
     std::vector sources{exchange};

@@ -92,6 +92,7 @@ class broker {
     void bind(binding each);
     void unbind(const binding& each);
     bool is_bound(const binding& each) const;
+    bool has_self_binding() const;
     void delete_queue(std::string_view name);
 
     // messages

@@ -10,6 +10,18 @@ namespace q = spec::queue;
 namespace b = spec::basic;
 using spec::reply_code;
 
+namespace {
+
+template <class Method>
+binding exchange_binding(const Method& method) {
+    return {.exchange = std::string{method.source},
+            .destination = std::string{method.destination},
+            .routing_key = std::string{method.routing_key},
+            .leads_to_exchange = true};
+}
+
+} // namespace
+
 void session::on_channel_method(std::uint16_t number, method_id id, std::string_view arguments) {
     check(number < channels_.size(), "the client uses few channels");
     home_.has_served = true;
@@ -66,7 +78,11 @@ bool session::is_trapped(method_id id) {
 void session::on_exchange_method(std::uint16_t number, method_id id, std::string_view arguments) {
     if (id == x::bind::id)
         return on_exchange_bind(number, arguments);
-    check(id == x::declare::id, "of exchanges only declare and bind are used here");
+    if (id == x::unbind::id) {
+        home_.unbind(exchange_binding(decoded<x::unbind>(arguments)));
+        return write(number, x::unbind_ok{});
+    }
+    check(id == x::declare::id, "no exchange is deleted here");
     const auto method = decoded<x::declare>(arguments);
     if (method.exchange == "extra" && refuses(refusal_kind::exchange_type))
         return close_connection(now_, reply_code::command_invalid, "unknown exchange type",
@@ -84,10 +100,7 @@ void session::on_exchange_bind(std::uint16_t number, std::string_view arguments)
     for (const auto name : {method.source, method.destination})
         if (home_.find_exchange(name) == nullptr)
             return refuse_missing(number, "exchange", name, x::bind::id);
-    home_.bind({.exchange = std::string{method.source},
-                .destination = std::string{method.destination},
-                .routing_key = std::string{method.routing_key},
-                .leads_to_exchange = true});
+    home_.bind(exchange_binding(method));
     write(number, x::bind_ok{});
 }
 

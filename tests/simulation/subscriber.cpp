@@ -12,6 +12,7 @@ subscriber::subscriber(broker& host, const std::vector<spec::exchange::declare>&
                        const spec::queue::declare& queue, const std::string& routing_key)
     : host_(host), first_exchange_(exchanges.front().exchange), routing_key_(routing_key) {
     using proto::encode_method;
+    record_.set_exchange_guards(host.roll.chance(50));
     connect();
     for (const auto& declaration : exchanges)
         declare(encode_method(declaration));
@@ -187,6 +188,7 @@ void run_subscribers(dice roll, transcript& log) {
             check(step_count < step_count_max, "a replay ends");
     for (auto& reader : subscribers)
         check(reader.gets_messages(), "a subscriber gets messages again");
+    check(!host.has_self_binding(), "a replay leaves no guard behind");
 }
 
 } // namespace taskwire::simulation

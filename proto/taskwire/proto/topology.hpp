@@ -79,6 +79,11 @@ class topology {
     void consumer_ended(std::string_view queue);
 
     // replay
+    /// Makes replays bind each auto-delete exchange to itself while they restore its bindings.
+    /// RabbitMQ 4.3.6 corrupts an exchange that it auto-deletes during a bind: from then on, each
+    /// declaration closes the connection with 541. It does check a binding's destination
+    /// atomically, so such a *guard* either fails or keeps the exchange alive.
+    void set_exchange_guards(bool is_enabled) { uses_guards_ = is_enabled; }
     /// With `is_last` nothing is put off: every refusal is a failure.
     void begin_replay(bool is_last = false);
     /// Replays what was put off, on the same connection.
@@ -149,6 +154,14 @@ class topology {
         table_view arguments;
     };
 
+    enum class guard_state { in_doubt, answered };
+    struct guard_step {
+        std::string exchange;
+        bool is_removal = false;
+
+        encoded_method method() const;
+    };
+
     static std::string key_of(kind what, std::string_view name);
     static std::string key_of(const binding& each);
     static std::string encode(const binding& each);
@@ -173,6 +186,9 @@ class topology {
 
     // topology_replay.cpp
     void begin_pass(bool is_last);
+    void choose_step();
+    bool needs_guard(const std::string& exchange) const;
+    bool finish_guard_step();
     bool may_succeed(place position) const;
     bool may_vanish(kind type, std::string_view name) const;
     void pin(kind type, std::string_view name);
@@ -200,6 +216,9 @@ class topology {
     std::set<place> put_off_;                 ///< to be tried again
     std::map<place, unsigned> repeat_counts_; ///< of declarations that this replay found missing
     std::set<place> pinned_;                  ///< auto-delete entities that this connection uses
+    std::map<std::string, guard_state> guards_; ///< by exchange; they outlive a connection
+    std::optional<guard_step> guard_step_;      ///< its result is due before that of `step_`
+    bool uses_guards_ = false;
     bool is_retry_ = false;
     bool is_last_ = false;
     report report_;

@@ -37,6 +37,9 @@ void topology::begin_pass(bool is_last) {
     skipped_.clear();
     put_off_.clear();
     repeat_counts_.clear();
+    guard_step_.reset();
+    for (auto& [exchange, state] : guards_)
+        state = guard_state::in_doubt;
     step_ = 0;
     step_due_ = false;
     replay_end_ = next_place_;
@@ -63,17 +66,63 @@ void topology::begin_retry(bool is_last) {
 }
 
 std::optional<encoded_method> topology::next_step() {
+    if (!guard_step_)
+        choose_step();
+    if (guard_step_)
+        return guard_step_->method();
+    return step_due_ ? std::optional{method_at(step_)} : std::nullopt;
+}
+
+/// A guard precedes the first binding from its exchange, and is removed after the last step.
+void topology::choose_step() {
     while (!step_due_ || !entries_.contains(step_)) {
         step_due_ = !unsent_.empty();
-        if (!step_due_)
-            return std::nullopt;
+        if (!step_due_) {
+            if (!guards_.empty())
+                guard_step_ = guard_step{.exchange = guards_.begin()->first, .is_removal = true};
+            return;
+        }
         step_ = unsent_.extract(unsent_.begin()).value();
     }
-    return method_at(step_);
+    if (!uses_guards_ || !entries_.at(step_).is_binding())
+        return;
+    const std::string source{parse_binding(entries_.at(step_)).source};
+    if (needs_guard(source)) {
+        guards_[source] = guard_state::in_doubt;
+        guard_step_ = guard_step{.exchange = source};
+    }
+}
+
+/// In a plugin's exchange, such as x-random, a guard could take messages from the other bindings.
+bool topology::needs_guard(const std::string& exchange) const {
+    const auto found = guards_.find(exchange);
+    if ((found != guards_.end() && found->second == guard_state::answered) ||
+        !may_vanish(kind::exchange, exchange))
+        return false;
+    const auto& declaration = entries_.at(nodes_.at(key_of(kind::exchange, exchange)).declared);
+    return !decoded<spec::exchange::declare>(declaration.arguments).type.starts_with("x-");
+}
+
+/// Without an argument, the binding of a headers exchange would match every message.
+encoded_method topology::guard_step::method() const {
+    constexpr std::string_view key = "taskwire.recovery";
+    const table arguments{{key, true}};
+    return is_removal ? encode_method(spec::exchange::unbind{exchange, exchange, key, arguments})
+                      : encode_method(spec::exchange::bind{exchange, exchange, key, arguments});
+}
+
+/// False if the step was not about a guard.
+bool topology::finish_guard_step() {
+    const auto step = std::exchange(guard_step_, std::nullopt);
+    if (step && step->is_removal)
+        guards_.erase(step->exchange);
+    else if (step)
+        guards_[step->exchange] = guard_state::answered;
+    return step.has_value();
 }
 
 std::optional<topology::renaming> topology::step_succeeded(std::string_view reply_arguments) {
-    if (!std::exchange(step_due_, false))
+    if (finish_guard_step() || !std::exchange(step_due_, false))
         return std::nullopt;
     restored_.insert(step_);
     report_.restored = restored_.size();
@@ -173,6 +222,8 @@ bool topology::repeat(kind type, std::string_view name) {
         }
     };
     pinned_.erase(declaration);
+    if (type == kind::exchange)
+        guards_.erase(std::string{name});
     send_again(declaration);
     for (const place position : found->second.bindings)
         send_again(position);
@@ -210,6 +261,8 @@ bool topology::consumer_refused(std::string_view queue, const close_reason& reas
 }
 
 void topology::step_failed(const close_reason& why) {
+    if (finish_guard_step() && !names_missing_exchange(why))
+        return; // the user may lack the permission for a guard
     if (!std::exchange(step_due_, false))
         return;
     const auto found = entries_.find(step_);
@@ -235,6 +288,7 @@ void topology::step_failed(const close_reason& why) {
 }
 
 bool topology::step_was_fatal(const close_reason& why) {
+    finish_guard_step();
     if (!std::exchange(step_due_, false) || is_away_answer(why))
         return false;
     const auto found = entries_.find(step_);
