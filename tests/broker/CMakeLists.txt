@@ -49,6 +49,11 @@ if(TARGET taskwire_client)
     taskwire_add_test(broker.fault extra OWN_BROKER COMMAND broker_test --test-suite=fault)
     taskwire_add_test(broker.hosted extra OWN_BROKER EVERY_VERSION
         COMMAND broker_test --test-suite=hosted)
+
+    add_executable(broker_recovery_test recovery_test.cpp relay.cpp)
+    target_link_libraries(broker_recovery_test PRIVATE taskwire_test_main taskwire::client)
+    taskwire_add_test(broker.recovery extra BROKER EVERY_VERSION
+        COMMAND ${with_url} $<TARGET_FILE:broker_recovery_test> PROPERTIES TIMEOUT 1800)
 endif()
 
 if(TARGET taskwire_example_worker)

@@ -3,7 +3,7 @@
 #include <atomic>
 #include <functional>
 
-#include "broker.hpp"
+#include "restored.hpp"
 
 using namespace taskwire;
 using namespace taskwire::test;
@@ -62,6 +62,26 @@ TEST_SUITE("fault") {
         CHECK(blocked == 1);
         CHECK(unblocked == 1);
         CHECK(with.count(queue) == 100);
+    }
+
+    TEST_CASE("an alarm is reported on a later connection") {
+        const private_broker node;
+        std::promise<void> blocked;
+        std::promise<void> unblocked;
+        auto options = node.options();
+        options.on_blocked = [&](bool is_blocked, std::string_view) {
+            (is_blocked ? blocked : unblocked).set_value();
+        };
+        restored with{options};
+        const auto sender = take(with.near.open_publisher({}, use_future));
+        with.lose();
+        with.seen.recovered();
+        node.control("set_vm_memory_high_watermark 0.00001");
+        auto outcome = sender.publish({.routing_key = "nowhere"}, {}, "x", use_future);
+        take(blocked.get_future());
+        node.control("set_vm_memory_high_watermark 0.4");
+        take(unblocked.get_future());
+        CHECK(take(std::move(outcome)).confirmed());
     }
 
     TEST_CASE("killed under load: each message has an outcome, what was confirmed is there") {
