@@ -59,7 +59,7 @@ TEST_SUITE("client") {
             with.near.request(purge_jobs, asio::bind_cancellation_slot(signal.slot(), done));
             signal.emit(asio::cancellation_type::terminal);
         });
-        CHECK(take(cancelled.get_future()) == std::errc::operation_canceled);
+        CHECK(take(cancelled.get_future()) == make_error_code(asio::error::operation_aborted));
         auto purging = with.near.request(purge_jobs, use_future);
         take(with.near.close(use_future));
         CHECK(failure_of(std::move(purging)).code() == errc::connection_closed);
