@@ -88,10 +88,12 @@ void relay::serve(int client_socket, std::uint16_t broker_port) {
     const int broker_socket = open_socket();
     auto address = loopback_address(broker_port);
     checked(::connect(broker_socket, reinterpret_cast<sockaddr*>(&address), sizeof address));
-    std::unique_lock lock{mutex_};
-    client_socket_ = client_socket;
-    const auto client_observer = std::exchange(next_observer_, {});
-    lock.unlock();
+    observer client_observer;
+    {
+        const std::lock_guard lock{mutex_};
+        client_socket_ = client_socket;
+        client_observer = std::exchange(next_observer_, {});
+    }
 
     std::array<pollfd, 2> sockets{{{client_socket, POLLIN, 0}, {broker_socket, POLLIN, 0}}};
     for (bool is_open = true; is_open;) {
@@ -100,7 +102,7 @@ void relay::serve(int client_socket, std::uint16_t broker_port) {
                   forward_bytes(sockets[1], client_socket, {});
     }
 
-    lock.lock();
+    const std::lock_guard lock{mutex_};
     ::close(std::exchange(client_socket_, -1));
     old_sockets_.push_back(broker_socket);
 }
