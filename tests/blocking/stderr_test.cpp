@@ -48,7 +48,7 @@ std::string stderr_with(const client_options& options) {
     played pair{{}, options};
     request_and_answer(pair, basic::qos{.prefetch_count = 5}, basic::qos_ok{}, true);
     request_and_answer(pair, basic::qos{.prefetch_count = 6}, basic::qos_ok{}, false);
-    for (const std::string_view name : {"a\nb", "c"})
+    for (const std::string_view name : {"a\tb", "c"})
         request_and_answer(pair, spec::queue::declare{.queue = name}, spec::queue::declare_ok{name},
                            false);
     pair.far.hang_up();
@@ -73,7 +73,7 @@ TEST_CASE("a client without callbacks prints what would go unnoticed") {
     CHECK(text.starts_with("taskwire: basic.qos "));
     CHECK(text.find("prefetch_count") < second_line);
     CHECK(text.substr(second_line) == "taskwire: not restored after a reconnect: queue.declare "
-                                      "a\\nb: ACCESS_REFUSED - no (and 1 more)\n");
+                                      "a?b: ACCESS_REFUSED - no (and 1 more)\n");
 }
 
 TEST_CASE("a client with a callback prints nothing") {
