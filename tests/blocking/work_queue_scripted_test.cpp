@@ -149,6 +149,7 @@ TEST_CASE_FIXTURE(played_work_queue, "a large task without a confirm does not st
     const auto large = tasks.start_submit(std::string(5'000, 'x'));
     const auto next = tasks.start_submit("next");
     with.far.expect_message();
+    CHECK_FALSE(next.wait_for(2s)); // it is held back for 5 s, the time limit of a read
     const auto last = with.far.expect_message();
     CHECK(last.body == "next");
     with.far.send(last.channel, basic::ack{3, true});
