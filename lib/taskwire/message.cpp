@@ -1,6 +1,7 @@
 #include <taskwire/message.hpp>
 
 #include <algorithm>
+#include <string>
 
 #include <taskwire/wire.hpp>
 
@@ -27,6 +28,10 @@ TASKWIRE_INLINE spec::basic::properties decode_validated(std::string_view list) 
     return result;
 }
 
+bool has_properties(const proto::content& message) {
+    return message.properties != spec::basic::properties{};
+}
+
 } // namespace
 
 delivery::delivery(proto::channel_id channel, const spec::basic::deliver& method,
@@ -44,6 +49,9 @@ delivery::delivery(proto::channel_id channel, const spec::basic::get_ok& method,
 /// The names are short strings of the protocol, so their sizes fit an octet.
 void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
                     std::string_view routing_key, const proto::content& message) {
+    // A received list has at least its flags, so only a program's own content gets here.
+    if (message.property_list.empty() && has_properties(message)) [[unlikely]]
+        return encode_and_keep(consumer_tag, exchange, routing_key, message);
     consumer_tag_size_ = static_cast<std::uint8_t>(consumer_tag.size());
     exchange_size_ = static_cast<std::uint8_t>(exchange.size());
     routing_key_size_ = static_cast<std::uint8_t>(routing_key.size());
@@ -68,6 +76,18 @@ void delivery::keep(std::string_view consumer_tag, std::string_view exchange,
     append(routing_key);
     append(message.property_list);
     append(body);
+}
+
+void delivery::encode_and_keep(std::string_view consumer_tag, std::string_view exchange,
+                               std::string_view routing_key, const proto::content& message) {
+    const auto measured = wire::measure(message.properties);
+    if (measured.fault != errc{})
+        throw std::system_error{measured.fault, std::string{measured.culprit}};
+    std::string list(sizeof(std::uint16_t) + measured.size, '\0'); // the flags come first
+    wire::encode_properties(list.data(), message.properties);
+    proto::content encoded = message;
+    encoded.property_list = list;
+    keep(consumer_tag, exchange, routing_key, encoded);
 }
 
 delivery delivery::clone() const {

@@ -33,6 +33,9 @@ struct delivery_id {
 class TASKWIRE_OWNER delivery {
   public:
     delivery() = default;
+    /// The properties are those of `message.property_list`, or `message.properties` if that list is
+    /// empty. In a test, `testing::make_delivery` is shorter.
+    /// *Errors*: throws std::system_error with errc::string_too_long for an oversized property.
     delivery(proto::channel_id channel, const spec::basic::deliver& method,
              const proto::content& message);
     delivery(proto::channel_id channel, const spec::basic::get_ok& method,
@@ -89,6 +92,8 @@ class TASKWIRE_OWNER delivery {
   private:
     void keep(std::string_view consumer_tag, std::string_view exchange,
               std::string_view routing_key, const proto::content& message);
+    void encode_and_keep(std::string_view consumer_tag, std::string_view exchange,
+                         std::string_view routing_key, const proto::content& message);
 
     std::optional<std::uint64_t> number(std::string_view header) const;
     std::uint64_t count(std::string_view header) const { return number(header).value_or(0); }
