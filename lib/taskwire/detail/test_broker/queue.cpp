@@ -1,0 +1,118 @@
+#include <taskwire/detail/test_broker/queue.hpp>
+
+#include <algorithm>
+
+#include <taskwire/detail/test_broker/refusal.hpp>
+
+namespace taskwire::detail::test_broker {
+namespace {
+
+// The values of RabbitMQ 4.3.
+constexpr std::uint8_t quorum_priority_default = 4;
+constexpr std::uint8_t quorum_priority_max = 31;
+constexpr std::int64_t delivery_limit_default = 20;
+
+int effective_priority(const queue_settings& settings, std::optional<std::uint8_t> priority) {
+    if (settings.is_quorum())
+        return std::min(priority.value_or(quorum_priority_default), quorum_priority_max);
+    return std::min(priority.value_or(0), settings.max_priority.value_or(0));
+}
+
+} // namespace
+
+message_properties queue_entry::delivered_properties() const {
+    auto properties = item.properties;
+    if (return_count != 0)
+        set_header(properties, "x-acquired-count", return_count);
+    if (failure_count != 0)
+        set_header(properties, "x-delivery-count", failure_count);
+    return properties;
+}
+
+bool queue::push(const message& item, broker_time now) {
+    if (settings.overflow == "reject-publish" &&
+        ready.size() >= settings.max_length.value_or(SIZE_MAX))
+        return false;
+    queue_entry entry{item, effective_priority(settings, item.properties.priority),
+                      ++last_sequence_};
+    for (const auto& time : {settings.message_ttl, item.time_to_live()})
+        if (time)
+            entry.expires_at = std::min(entry.expires_at, now + *time);
+    ready.insert(std::move(entry));
+    return true;
+}
+
+void queue::requeue(queue_entry entry, bool is_failure) {
+    entry.is_redelivered = true;
+    if (settings.is_quorum()) {
+        ++entry.return_count;
+        entry.failure_count += is_failure ? 1 : 0;
+        // Returned messages come before all others, in the order of their return.
+        entry.priority = quorum_priority_max + 1;
+        entry.sequence = ++last_sequence_;
+    }
+    const auto limit = settings.delivery_limit.value_or(delivery_limit_default);
+    if (limit >= 0 && entry.failure_count > limit)
+        dead_letters.push_back({std::move(entry.item), "delivery_limit"});
+    else
+        ready.insert(std::move(entry));
+}
+
+void queue::remove_transient_messages() {
+    if (settings.is_quorum()) // it stores every message
+        return;
+    std::erase_if(ready, [](const queue_entry& entry) {
+        return entry.item.properties.delivery_mode != delivery_mode::persistent;
+    });
+}
+
+std::list<subscriber>::iterator queue::subscribe(subscriber consumer) {
+    if (consumer.is_exclusive && settings.is_quorum())
+        throw missing_feature{"exclusive consumers of quorum queues"};
+    if (!consumers.empty() && (consumer.is_exclusive || consumers.front().is_exclusive))
+        throw refusal{reply_code::access_refused,
+                      label("queue", name) + " in vhost '/' in exclusive use"};
+    had_consumer_ = true;
+    return consumers.insert(consumers.end(), std::move(consumer));
+}
+
+void queue::cancel_consumers() {
+    for (const auto& consumer : std::exchange(consumers, {}))
+        consumer.on_cancelled();
+}
+
+void queue::dispatch(broker_time now) {
+    if (!consumers.empty())
+        last_used = now;
+    while (!ready.empty()) {
+        const auto deadline = ready.begin()->expires_at;
+        const auto next = std::ranges::find_if(
+            consumers, [](const subscriber& consumer) { return consumer.has_room(); });
+        if (next != consumers.end() && deadline >= now) { // also with a time to live of zero
+            consumers.splice(consumers.end(), consumers, next);
+            next->deliver(pop());
+        } else if (deadline <= now) {
+            dead_letters.push_back({pop().item, "expired"});
+        } else if (settings.overflow != "reject-publish" &&
+                   ready.size() > settings.max_length.value_or(SIZE_MAX)) {
+            dead_letters.push_back({pop().item, "maxlen"});
+        } else {
+            return;
+        }
+    }
+}
+
+broker_time queue::next_deadline() const {
+    return ready.empty() ? expires_at() : std::min(expires_at(), ready.begin()->expires_at);
+}
+
+bool queue::is_abandoned(broker_time now) const {
+    return (settings.is_auto_delete && had_consumer_ && consumers.empty()) || expires_at() <= now;
+}
+
+broker_time queue::expires_at() const {
+    return settings.expires && consumers.empty() ? last_used + *settings.expires
+                                                 : broker_time::max();
+}
+
+} // namespace taskwire::detail::test_broker

@@ -1,0 +1,99 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <taskwire/detail/test_broker/message.hpp>
+#include <taskwire/detail/test_broker/queue_settings.hpp>
+
+namespace taskwire::detail::test_broker {
+
+class link;
+
+/// A message in one queue.
+struct queue_entry {
+    spec::basic::deliver deliver_method(std::string_view consumer_tag, std::uint64_t tag) const {
+        return {consumer_tag, tag, is_redelivered, item.exchange, item.routing_key};
+    }
+    /// The message's properties, with the headers in which a quorum queue counts returns.
+    message_properties delivered_properties() const;
+
+    /// The order of delivery.
+    bool operator<(const queue_entry& other) const {
+        return priority != other.priority ? priority > other.priority : sequence < other.sequence;
+    }
+
+    message item;
+    int priority = 0;
+    std::uint64_t sequence = 0;
+    broker_time expires_at = broker_time::max();
+    bool is_redelivered = false;
+    std::int64_t return_count = 0;  ///< in a quorum queue
+    std::int64_t failure_count = 0; ///< the same without returns by basic.nack
+};
+
+/// What a queue knows about a consumer.
+struct subscriber {
+    std::function<bool()> has_room;
+    std::function<void(queue_entry)> deliver;
+    std::function<void()> on_cancelled;
+    bool is_exclusive = false;
+};
+
+/// A message that has left its queue without an acknowledgement.
+struct dead_letter {
+    message item;
+    std::string_view reason; ///< as x-death names it
+};
+
+/// A classic or quorum queue.
+class queue : public std::enable_shared_from_this<queue> {
+  public:
+    queue(std::string queue_name, const spec::queue::declare& method, const link* client)
+        : name(std::move(queue_name)),
+          settings(method),
+          owner(method.exclusive ? client : nullptr) {}
+
+    /// False if the queue is full and rejects the message.
+    bool push(const message& item, broker_time now);
+    queue_entry pop() { return std::move(ready.extract(ready.begin()).value()); }
+    /// Takes a delivered message back. A failure counts towards the delivery limit.
+    void requeue(queue_entry entry, bool is_failure);
+    void remove_transient_messages();
+
+    std::list<subscriber>::iterator subscribe(subscriber consumer);
+    void cancel_consumers();
+
+    /// Delivers what the consumers have room for, and moves expired and surplus messages to
+    /// `dead_letters`.
+    void dispatch(broker_time now);
+    /// When the first message or the queue itself expires.
+    broker_time next_deadline() const;
+    /// True if auto-delete or x-expires applies.
+    bool is_abandoned(broker_time now) const;
+
+    const std::string name;
+    const queue_settings settings;
+    const link* const owner; ///< of an exclusive queue
+    std::set<queue_entry> ready;
+    std::list<subscriber> consumers;       ///< the next in turn first
+    std::vector<dead_letter> dead_letters; ///< yet to be routed
+    std::size_t unacknowledged = 0;
+    std::size_t acknowledged = 0;
+    broker_time last_used;
+
+  private:
+    broker_time expires_at() const;
+
+    std::uint64_t last_sequence_ = 0;
+    bool had_consumer_ = false;
+};
+
+} // namespace taskwire::detail::test_broker

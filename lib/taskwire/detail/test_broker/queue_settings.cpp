@@ -1,0 +1,85 @@
+#include <taskwire/detail/test_broker/queue_settings.hpp>
+
+#include <algorithm>
+#include <array>
+
+#include <taskwire/detail/test_broker/message.hpp>
+#include <taskwire/detail/test_broker/refusal.hpp>
+
+namespace taskwire::detail::test_broker {
+namespace {
+
+/// These concern only storage and clusters, so the test broker accepts and ignores them.
+constexpr auto ignored_arguments = std::to_array<std::string_view>(
+    {"x-consumer-disconnected-timeout", "x-dead-letter-strategy", "x-queue-leader-locator",
+     "x-queue-mode", "x-queue-version", "x-quorum-initial-group-size"});
+
+template <class Visitor>
+void for_each_argument(Visitor visit) {
+    visit("x-queue-type", &queue_settings::type);
+    visit("x-overflow", &queue_settings::overflow);
+    visit("x-dead-letter-exchange", &queue_settings::dead_letter_exchange);
+    visit("x-dead-letter-routing-key", &queue_settings::dead_letter_routing_key);
+    visit("x-message-ttl", &queue_settings::message_ttl);
+    visit("x-expires", &queue_settings::expires);
+    visit("x-max-length", &queue_settings::max_length);
+    visit("x-max-priority", &queue_settings::max_priority);
+    visit("x-delivery-limit", &queue_settings::delivery_limit);
+}
+
+void require_valid(bool is_valid, std::string_view argument) {
+    if (!is_valid)
+        throw refusal{reply_code::precondition_failed,
+                      label("invalid arg", argument) + " for this queue"};
+}
+
+bool is_valid_time(std::optional<milliseconds> time, milliseconds minimum) {
+    return !time || (*time >= minimum && *time <= time_to_live_max);
+}
+
+void read_argument(queue_settings& settings, const field& argument) {
+    bool is_known = std::ranges::count(ignored_arguments, argument.name) != 0;
+    for_each_argument(
+        [&]<class Value>(std::string_view name, std::optional<Value> queue_settings::* member) {
+            if (name != argument.name)
+                return;
+            settings.*member = argument.value.as<Value>();
+            require_valid((settings.*member).has_value(), name);
+            is_known = true;
+        });
+    if (!is_known && argument.name.starts_with("x-")) // RabbitMQ ignores other names
+        throw missing_feature{label("the queue argument", argument.name)};
+}
+
+} // namespace
+
+queue_settings::queue_settings(const spec::queue::declare& method)
+    : is_durable(method.durable && !method.exclusive), is_auto_delete(method.auto_delete) {
+    for (const auto& argument : method.arguments)
+        read_argument(*this, argument);
+    if (type != "classic" && !is_quorum())
+        throw missing_feature{label("the queue type", type.value_or(""))};
+    if (overflow && *overflow != "drop-head" && *overflow != "reject-publish")
+        throw missing_feature{label("x-overflow", *overflow)};
+
+    require_valid(is_valid_time(message_ttl, milliseconds{0}), "x-message-ttl");
+    require_valid(is_valid_time(expires, milliseconds{1}), "x-expires");
+    require_valid(!dead_letter_routing_key || dead_letter_exchange, "x-dead-letter-routing-key");
+    require_valid(!delivery_limit || is_quorum(), "x-delivery-limit");
+    require_valid(!max_priority || !is_quorum(), "x-max-priority");
+    if (is_quorum() && (!is_durable || is_auto_delete || method.queue.empty()))
+        throw refusal{reply_code::precondition_failed,
+                      "a quorum queue must be named and durable, and not exclusive or auto-delete"};
+}
+
+void queue_settings::require_same(const spec::queue::declare& method) const {
+    const queue_settings other{method};
+    const auto entity = label("queue", method.queue);
+    require_equivalent(is_durable == other.is_durable, "durable", entity);
+    require_equivalent(is_auto_delete == other.is_auto_delete, "auto_delete", entity);
+    for_each_argument([&](std::string_view name, auto member) {
+        require_equivalent(this->*member == other.*member, name, entity);
+    });
+}
+
+} // namespace taskwire::detail::test_broker

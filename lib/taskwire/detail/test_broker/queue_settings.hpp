@@ -1,0 +1,37 @@
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <taskwire/spec.gen.hpp>
+
+namespace taskwire::detail::test_broker {
+
+/// The flags and arguments of queue.declare.
+///
+/// *Errors*: throws `refusal` for what is invalid or not implemented.
+struct queue_settings {
+    explicit queue_settings(const spec::queue::declare& method);
+
+    /// Refuses a second declaration that differs from this one.
+    void require_same(const spec::queue::declare& method) const;
+
+    bool is_quorum() const { return type == "quorum"; }
+
+    bool is_durable;
+    bool is_auto_delete;
+    std::optional<std::string> type = "classic";
+    std::optional<std::string> overflow;
+    std::optional<std::string> dead_letter_exchange;
+    std::optional<std::string> dead_letter_routing_key;
+    std::optional<std::chrono::milliseconds> message_ttl;
+    std::optional<std::chrono::milliseconds> expires;
+    std::optional<std::size_t> max_length;
+    std::optional<std::uint8_t> max_priority;
+    std::optional<std::int64_t> delivery_limit;
+};
+
+} // namespace taskwire::detail::test_broker

@@ -1,0 +1,147 @@
+#include <taskwire/detail/test_broker/virtual_host.hpp>
+
+#include <algorithm>
+#include <utility>
+
+#include <taskwire/detail/test_broker/refusal.hpp>
+
+namespace taskwire::detail::test_broker {
+namespace {
+
+refusal locked(std::string_view name) {
+    return {reply_code::resource_locked,
+            label("cannot obtain exclusive access to locked queue", name)};
+}
+
+} // namespace
+
+queue& virtual_host::declare(const spec::queue::declare& method, const link* client) {
+    if (!method.passive) {
+        require_unreserved("queue name", method.queue);
+        if (method.queue.empty())
+            return add(unique_name("amq.gen-"), method, client);
+        if (!queues_.contains(method.queue))
+            return add(std::string{method.queue}, method, client);
+    }
+    queue& existing = access(method.queue, client);
+    if (!method.passive) {
+        if (method.exclusive != (existing.owner != nullptr))
+            throw locked(method.queue);
+        existing.settings.require_same(method);
+    }
+    existing.last_used = now_;
+    return existing;
+}
+
+queue& virtual_host::add(const std::string& name, const spec::queue::declare& method,
+                         const link* client) {
+    auto created = std::make_shared<queue>(name, method, client);
+    created->last_used = now_;
+    return *queues_.emplace(name, std::move(created)).first->second;
+}
+
+queue& virtual_host::find(std::string_view name) const {
+    const auto found = queues_.find(name);
+    if (found == queues_.end())
+        throw refusal{reply_code::not_found, label("no queue", name) + " in vhost '/'"};
+    return *found->second;
+}
+
+queue& virtual_host::access(std::string_view name, const link* client) const {
+    queue& found = find(name);
+    if (found.owner != nullptr && found.owner != client)
+        throw locked(name);
+    return found;
+}
+
+std::size_t virtual_host::remove(const spec::queue::delete_& method, const link* client) {
+    if (!queues_.contains(method.queue))
+        return 0;
+    const queue& target = access(method.queue, client);
+    const auto count = target.ready.size();
+    if (target.settings.is_quorum() && (method.if_unused || method.if_empty))
+        throw missing_feature{"if_unused and if_empty for quorum queues"};
+    if (method.if_unused && !target.consumers.empty())
+        throw refusal{reply_code::precondition_failed, label("queue", target.name) + " in use"};
+    if (method.if_empty && count != 0)
+        throw refusal{reply_code::precondition_failed, label("queue", target.name) + " not empty"};
+    remove_queues([&](const queue& candidate) { return candidate.name == method.queue; });
+    return count;
+}
+
+void virtual_host::remove_queues(const std::function<bool(const queue&)>& condition) {
+    std::erase_if(queues_, [&](const auto& entry) {
+        if (!condition(*entry.second))
+            return false;
+        entry.second->cancel_consumers();
+        exchanges.unbind_queue(entry.first);
+        return true;
+    });
+}
+
+void virtual_host::remove_transient() {
+    remove_queues([](const queue& candidate) { return !candidate.settings.is_durable; });
+    exchanges.remove_transient();
+    for (const auto& [name, survivor] : queues_)
+        survivor->remove_transient_messages();
+}
+
+publish_result virtual_host::publish(const message& item) {
+    exchanges.require_publishable(item.exchange);
+    item.validate();
+    return route(item);
+}
+
+void virtual_host::dispatch() {
+    remove_queues([&](const queue& candidate) { return candidate.is_abandoned(now_); });
+    for (bool has_changed = true; std::exchange(has_changed, false);) {
+        for (const auto& [name, source] : queues_) {
+            source->dispatch(now_);
+            for (auto& letter : std::exchange(source->dead_letters, {})) {
+                route_dead_letter(*source, std::move(letter));
+                has_changed = true;
+            }
+        }
+    }
+}
+
+/// Stops at each deadline, because an expired message can expire again in its next queue.
+void virtual_host::advance_time(milliseconds time) {
+    const auto end = now_ + time;
+    while (now_ < end) {
+        now_ = end;
+        for (const auto& [name, source] : queues_)
+            now_ = std::min(now_, source->next_deadline());
+        dispatch();
+    }
+}
+
+std::string virtual_host::unique_name(std::string_view prefix) {
+    return std::string{prefix} + std::to_string(++name_count_);
+}
+
+publish_result virtual_host::route(const message& item) {
+    auto result = publish_result::unroutable;
+    for (const auto& name : exchanges.route(item.exchange, item.routing_key)) {
+        if (!queues_.contains(name) || item.would_cycle(name))
+            continue;
+        if (!find(name).push(item, now_))
+            result = publish_result::rejected;
+        else if (result == publish_result::unroutable)
+            result = publish_result::accepted;
+    }
+    return result;
+}
+
+void virtual_host::route_dead_letter(const queue& source, dead_letter letter) {
+    const auto& exchange = source.settings.dead_letter_exchange;
+    if (!exchange)
+        return;
+    message& item = letter.item;
+    item.record_death(source.name, letter.reason, now_);
+    item.exchange = *exchange;
+    item.routing_key = source.settings.dead_letter_routing_key.value_or(item.routing_key);
+    route(item);
+}
+
+} // namespace taskwire::detail::test_broker

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <taskwire/detail/test_broker/queue.hpp>
+#include <taskwire/detail/test_broker/router.hpp>
+
+namespace taskwire::detail::test_broker {
+
+enum class publish_result { accepted, unroutable, rejected };
+
+/// The queues and exchanges, and the way of a message between them.
+///
+/// *Errors*: throws `refusal`.
+class virtual_host {
+  public:
+    using queue_map = std::map<std::string, std::shared_ptr<queue>, std::less<>>;
+
+    explicit virtual_host(broker_time start) : now_(start) {}
+
+    queue& declare(const spec::queue::declare& method, const link* client);
+    /// Adds a queue under any name, also a reserved one.
+    queue& add(const std::string& name, const spec::queue::declare& method, const link* client);
+    queue& find(std::string_view name) const;
+    /// Like `find`, but refuses the exclusive queue of another connection.
+    queue& access(std::string_view name, const link* client) const;
+    /// Returns the number of ready messages that the queue had.
+    std::size_t remove(const spec::queue::delete_& method, const link* client);
+    void remove_queues(const std::function<bool(const queue&)>& condition);
+    /// Removes what does not survive a restart.
+    void remove_transient();
+
+    publish_result publish(const message& item);
+    /// Delivers, dead-letters and deletes what is due. Call it after every change.
+    void dispatch();
+    void advance_time(milliseconds time);
+
+    std::string unique_name(std::string_view prefix);
+    const queue_map& queues() const { return queues_; }
+    broker_time now() const { return now_; }
+
+    router exchanges;
+
+  private:
+    publish_result route(const message& item);
+    void route_dead_letter(const queue& source, dead_letter letter);
+
+    queue_map queues_;
+    broker_time now_;
+    std::uint64_t name_count_ = 0;
+};
+
+} // namespace taskwire::detail::test_broker
