@@ -98,16 +98,39 @@ target_link_libraries(taskwire_client
     PUBLIC taskwire::proto Threads::Threads OpenSSL::SSL OpenSSL::Crypto
     PRIVATE $<BUILD_INTERFACE:taskwire_build>)
 
+# taskwire::testing, an in-process broker for the unit tests of programs that use the client.
+add_library(taskwire_testing STATIC
+    taskwire/testing_broker.cpp
+    taskwire/testing_delivery.cpp
+    taskwire/testing_sweep.cpp
+    taskwire/detail/test_broker/channel.cpp
+    taskwire/detail/test_broker/channel_consuming.cpp
+    taskwire/detail/test_broker/connection.cpp
+    taskwire/detail/test_broker/fault_plan.cpp
+    taskwire/detail/test_broker/link.cpp
+    taskwire/detail/test_broker/memory_stream.cpp
+    taskwire/detail/test_broker/message.cpp
+    taskwire/detail/test_broker/queue.cpp
+    taskwire/detail/test_broker/queue_settings.cpp
+    taskwire/detail/test_broker/router.cpp
+    taskwire/detail/test_broker/server.cpp
+    taskwire/detail/test_broker/virtual_host.cpp
+)
+add_library(taskwire::testing ALIAS taskwire_testing)
+set_target_properties(taskwire_testing PROPERTIES EXPORT_NAME testing POSITION_INDEPENDENT_CODE ON)
+target_link_libraries(taskwire_testing
+    PUBLIC taskwire::client PRIVATE $<BUILD_INTERFACE:taskwire_build>)
+taskwire_use_private_asio(taskwire_testing)
+if(NOT TASKWIRE_INSTALL) # then it is built only for a target that links it
+    set_target_properties(taskwire_testing PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
+
 if(TASKWIRE_INSTALL)
-    install(TARGETS taskwire_client EXPORT taskwireTargets
-        ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
-    if(hide_asio)
-        install(CODE "set(hide_asio [[${hide_asio}]])
-            set(archive [[${CMAKE_INSTALL_LIBDIR}/$<TARGET_FILE_NAME:taskwire_client>]])"
-            CODE [[cmake_path(ABSOLUTE_PATH archive BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}/")
-            execute_process(COMMAND ${hide_asio} "$ENV{DESTDIR}${archive}" COMMAND_ERROR_IS_FATAL ANY)]]
-            COMPONENT dev)
-    endif()
+    foreach(library IN ITEMS taskwire_client taskwire_testing)
+        install(TARGETS ${library} EXPORT taskwireTargets
+            ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
+        taskwire_hide_installed_asio(${library})
+    endforeach()
     install(DIRECTORY taskwire DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
         COMPONENT dev FILES_MATCHING PATTERN "*.hpp")
 endif()

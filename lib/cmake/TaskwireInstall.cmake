@@ -27,9 +27,11 @@ if(TASKWIRE_HAS_CLIENT)
     if(WIN32)
         set(system_libraries " -lws2_32 -lmswsock -lbcrypt")
     endif()
-    configure_file(${CMAKE_CURRENT_LIST_DIR}/taskwire.pc.in taskwire.pc @ONLY)
-    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/taskwire.pc
-        DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
+    foreach(package IN ITEMS taskwire taskwire-testing)
+        configure_file(${CMAKE_CURRENT_LIST_DIR}/${package}.pc.in ${package}.pc @ONLY)
+        install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${package}.pc
+            DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT dev)
+    endforeach()
 endif()
 
 # The manual, with the examples that it links to.

@@ -1,4 +1,4 @@
-# Gives taskwire_client its Asio.
+# Gives taskwire_client its Asio, and lets other archives share it.
 include(TaskwireAsio)
 set(TASKWIRE_ASIO standalone CACHE STRING "The Asio to build on: standalone or boost")
 set_property(CACHE TASKWIRE_ASIO PROPERTY STRINGS standalone boost)
@@ -14,13 +14,10 @@ set(TASKWIRE_ASIO_VERSION ${version} PARENT_SCOPE)
 # signature. clang finds asio::awaitable only when told that coroutines exist.
 set(definitions ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1 ASIO_DISABLE_STD_ALIGNED_ALLOC)
 if(CMAKE_EXECUTABLE_FORMAT STREQUAL "ELF" AND CMAKE_NM AND CMAKE_OBJCOPY)
-    set(hide_asio ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY} -D AR=${CMAKE_AR}
-        -D PUBLIC_ASIO=$<TARGET_OBJECTS:taskwire_public_asio>
-        -P ${CMAKE_CURRENT_LIST_DIR}/TaskwireHideAsio.cmake)
+    set(hide_asio ON)
     set(own_definitions ASIO_SEPARATE_COMPILATION ASIO_NO_DEPRECATED)
-    target_compile_options(taskwire_client PRIVATE -fno-lto) # objcopy needs machine code
 else()
-    set(hide_asio "")
+    set(hide_asio OFF)
     set(own_definitions "")
     list(APPEND definitions ASIO_SEPARATE_COMPILATION)
 endif()
@@ -58,7 +55,7 @@ if(WIN32)
     list(APPEND definitions _WIN32_WINNT=0x0A00) # Windows 10
     target_link_libraries(taskwire_client PUBLIC ws2_32 mswsock bcrypt)
 endif()
-target_compile_definitions(taskwire_client PUBLIC ${definitions} PRIVATE ${own_definitions})
+target_compile_definitions(taskwire_client PUBLIC ${definitions})
 set(TASKWIRE_PUBLIC_DEFINITIONS ${definitions} PARENT_SCOPE)
 
 if(hide_asio)
@@ -73,7 +70,42 @@ endif()
 # Our own programs share the archive's Asio, which saves compile time. It is hidden when installed.
 if(PROJECT_IS_TOP_LEVEL)
     target_compile_definitions(taskwire_client INTERFACE "$<BUILD_INTERFACE:${own_definitions}>")
-elseif(hide_asio)
-    add_custom_command(TARGET taskwire_client POST_BUILD VERBATIM
-        COMMAND ${hide_asio} $<TARGET_FILE:taskwire_client>)
 endif()
+
+# Sets `result` to the command that hides Asio in a library's archive, whose path must follow it.
+function(taskwire_hide_asio_command result library)
+    set(command ${CMAKE_COMMAND} -D NM=${CMAKE_NM} -D OBJCOPY=${CMAKE_OBJCOPY} -D AR=${CMAKE_AR})
+    if(library STREQUAL "taskwire_client")
+        list(APPEND command -D PUBLIC_ASIO=$<TARGET_OBJECTS:taskwire_public_asio>)
+    endif()
+    set(${result} ${command} -P ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/TaskwireHideAsio.cmake PARENT_SCOPE)
+endfunction()
+
+# Makes a library use the copy of Asio in the client's archive.
+function(taskwire_use_private_asio library)
+    if(NOT hide_asio)
+        return()
+    endif()
+    target_compile_definitions(${library} PRIVATE ${own_definitions})
+    target_compile_options(${library} PRIVATE -fno-lto) # objcopy needs machine code
+    if(NOT PROJECT_IS_TOP_LEVEL)
+        taskwire_hide_asio_command(command ${library})
+        add_custom_command(TARGET ${library} POST_BUILD VERBATIM
+            COMMAND ${command} $<TARGET_FILE:${library}>)
+    endif()
+endfunction()
+
+# Call this after the library's install(TARGETS).
+function(taskwire_hide_installed_asio library)
+    if(NOT hide_asio)
+        return()
+    endif()
+    taskwire_hide_asio_command(command ${library})
+    install(CODE "set(hide_asio [[${command}]])
+        set(archive [[${CMAKE_INSTALL_LIBDIR}/$<TARGET_FILE_NAME:${library}>]])"
+        CODE [[cmake_path(ABSOLUTE_PATH archive BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}/")
+        execute_process(COMMAND ${hide_asio} "$ENV{DESTDIR}${archive}" COMMAND_ERROR_IS_FATAL ANY)]]
+        COMPONENT dev)
+endfunction()
+
+taskwire_use_private_asio(taskwire_client)

@@ -30,5 +30,5 @@ set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS libssl-dev)
 set(CPACK_DEBIAN_DEV_DESCRIPTION
     "The headers and static libraries of the client for C++20 and Asio, with
-packages for CMake and pkg-config.")
+an in-process broker for unit tests, and packages for CMake and pkg-config.")
 include(CPack)

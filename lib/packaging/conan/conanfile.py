@@ -60,4 +60,4 @@ class Taskwire(ConanFile):
         # The project's own CMake package has Asio's definitions, and checks its version.
         self.cpp_info.set_property("cmake_find_mode", "none")
         self.cpp_info.builddirs = ["lib/cmake/taskwire"]
-        self.cpp_info.libs = ["taskwire_client", "taskwire_proto"]
+        self.cpp_info.libs = ["taskwire_testing", "taskwire_client", "taskwire_proto"]

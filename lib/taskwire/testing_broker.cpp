@@ -1,0 +1,252 @@
+#include <taskwire/testing.hpp>
+
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
+
+#include <taskwire/detail/test_broker/memory_stream.hpp>
+#include <taskwire/detail/test_broker/refusal.hpp>
+#include <taskwire/detail/test_broker/shared_server.hpp>
+
+namespace taskwire::testing {
+namespace {
+
+namespace model = detail::test_broker;
+using model::server;
+
+/// Wraps a call of the test, so that it reports missing features and refusals as `broker_error`.
+template <class Action>
+auto checked(Action action) {
+    return [action](server& state) {
+        if (const auto report = state.faults.take_missing_feature())
+            throw broker_error{*report};
+        if (state.status == server::run_status::shut_down)
+            throw broker_error{"the test broker was shut down"};
+        try {
+            return action(state);
+        } catch (const model::refusal& refused) {
+            throw broker_error{refused.what()};
+        }
+    };
+}
+
+std::string describe_queues(const server& state) {
+    std::string text;
+    for (const auto& [name, queue] : state.host.queues())
+        text += "\n  " + model::label("queue", name) + ": " + std::to_string(queue->ready.size()) +
+                " ready, " + std::to_string(queue->unacknowledged) + " unacknowledged, " +
+                std::to_string(queue->consumers.size()) + " consumers";
+    return text.empty() ? "\n  there are no queues" : text;
+}
+
+} // namespace
+
+broker::broker(std::chrono::milliseconds wait_timeout)
+    : server_(std::make_shared<model::shared_server>()),
+      // The limit keeps a deadline from overflowing.
+      wait_timeout_(std::min<std::chrono::milliseconds>(wait_timeout, std::chrono::years{1})) {}
+
+broker::~broker() {
+    shut_down();
+    server_->inspect([&](server& state) {
+        if (const auto report = state.faults.take_missing_feature()) {
+            std::cerr << *report << '\n';
+            if (std::uncaught_exceptions() == exceptions_at_start_)
+                std::abort();
+        }
+    });
+}
+
+client_options broker::options() const {
+    client_options result;
+    result.connect.endpoints = {endpoint{.host = "test-broker.invalid"}};
+    result.connect.dial = model::dial_in_memory(server_);
+    result.recovery.pause_first = std::chrono::milliseconds{1};
+    result.recovery.pause_max = std::chrono::milliseconds{10};
+    result.recovery.retry_refused_for = std::chrono::seconds{1};
+    return result;
+}
+
+void broker::verify() const {
+    server_->inspect(checked([](server&) {}));
+}
+
+void broker::declare_queue(std::string_view queue, table_view arguments) {
+    const spec::queue::declare method{.queue = queue, .durable = true, .arguments = arguments};
+    server_->change(checked([&](server& state) { state.host.declare(method, nullptr); }));
+}
+
+void broker::declare_exchange(std::string_view exchange, std::string_view type) {
+    const spec::exchange::declare method{.exchange = exchange, .type = type, .durable = true};
+    server_->change(checked([&](server& state) { state.host.exchanges.declare(method); }));
+}
+
+void broker::bind(std::string_view queue, std::string_view exchange, std::string_view routing_key) {
+    server_->change(checked([&](server& state) {
+        state.host.exchanges.bind(exchange, state.host.find(queue).name, routing_key);
+    }));
+}
+
+void broker::publish(const spec::basic::publish& method, const spec::basic::properties& properties,
+                     body_view body) {
+    for (const auto& measured : {wire::measure(method), wire::measure(properties)})
+        if (measured.fault != errc{})
+            throw broker_error{proto::fault_text(spec::basic::publish::name, measured)};
+    model::message item{method};
+    item.properties = message_properties{properties};
+    item.body = std::string_view{body};
+    auto result = model::publish_result::accepted;
+    server_->change(checked([&](server& state) { result = state.host.publish(item); }));
+    if (result == model::publish_result::unroutable)
+        throw broker_error{"no queue for " + model::label("routing key", item.routing_key)};
+    if (result == model::publish_result::rejected)
+        throw broker_error{"a full queue has rejected the message"};
+}
+
+void broker::fill(std::string_view queue, const std::vector<std::string>& bodies) {
+    if (!has_queue(queue))
+        declare_queue(queue);
+    for (const auto& body : bodies)
+        publish({.routing_key = queue}, {.delivery_mode = delivery_mode::persistent}, body);
+}
+
+void broker::advance_time(std::chrono::milliseconds time) {
+    if (time.count() < 0 || time > model::time_to_live_max)
+        throw broker_error{"advance_time takes a time between zero and ten years"};
+    server_->change(checked([&](server& state) { state.host.advance_time(time); }));
+}
+
+bool broker::has_queue(std::string_view queue) const {
+    return server_->inspect(
+        checked([&](server& state) { return state.host.queues().contains(queue); }));
+}
+
+queue_stats broker::stats(std::string_view queue) const {
+    return server_->inspect(checked([&](server& state) {
+        const auto& found = state.host.find(queue);
+        return queue_stats{found.ready.size(), found.unacknowledged, found.acknowledged,
+                           found.consumers.size()};
+    }));
+}
+
+bool broker::is_drained(std::string_view queue) const {
+    const auto counts = stats(queue);
+    return counts.ready == 0 && counts.unacknowledged == 0;
+}
+
+std::vector<delivery> broker::messages(std::string_view queue) const {
+    return server_->inspect(checked([&](server& state) {
+        std::vector<delivery> copies;
+        for (const auto& entry : state.host.find(queue).ready)
+            copies.push_back(make_delivery(entry.deliver_method({}, 0),
+                                           entry.delivered_properties(), entry.item.body));
+        return copies;
+    }));
+}
+
+std::vector<std::string> broker::bodies(std::string_view queue) const {
+    std::vector<std::string> result;
+    for (const auto& message : messages(queue))
+        result.emplace_back(message.body());
+    return result;
+}
+
+void broker::wait_for_messages(std::string_view queue, std::size_t count) const {
+    wait_until([&] { return has_queue(queue) && stats(queue).ready >= count; },
+               model::label("queue", queue) + " has " + std::to_string(count) + " ready messages");
+}
+
+void broker::wait_for_consumers(std::string_view queue, std::size_t count) const {
+    wait_until([&] { return has_queue(queue) && stats(queue).consumers >= count; },
+               model::label("queue", queue) + " has " + std::to_string(count) + " consumers");
+}
+
+void broker::wait_until_drained(std::string_view queue) const {
+    wait_until([&] { return has_queue(queue) && is_drained(queue); },
+               model::label("queue", queue) + " is drained");
+}
+
+void broker::wait_until(const std::function<bool()>& condition,
+                        std::string_view description) const {
+    const auto is_met = [&] {
+        verify();
+        return condition();
+    };
+    if (!server_->wait_until(is_met, wait_timeout_))
+        throw broker_error{"timed out after " + std::to_string(wait_timeout_.count()) +
+                           " ms of waiting until " + std::string{description} +
+                           server_->inspect(describe_queues)};
+}
+
+void broker::nack_next(std::size_t count) {
+    server_->change(checked([&](server& state) { state.faults.nacks_left = count; }));
+}
+
+void broker::block() {
+    server_->change(checked([](server& state) { state.set_alarm(true); }));
+}
+
+void broker::unblock() {
+    server_->change(checked([](server& state) { state.set_alarm(false); }));
+}
+
+void broker::drop_connections() {
+    server_->change(checked([](server& state) { state.drop_connections(); }));
+}
+
+void broker::cancel_consumers(std::string_view queue) {
+    server_->change(checked([&](server& state) { state.host.find(queue).cancel_consumers(); }));
+}
+
+void broker::stop() {
+    server_->change(checked([](server& state) { state.stop(); }));
+}
+
+void broker::start() {
+    server_->change(checked([](server& state) { state.status = server::run_status::running; }));
+}
+
+void broker::restart() {
+    stop();
+    start();
+}
+
+void broker::shut_down() {
+    server_->change([](server& state) {
+        state.stop();
+        state.status = server::run_status::shut_down;
+    });
+}
+
+void broker::crash_point(std::string_view name) {
+    server_->change([&](server& state) {
+        if (state.faults.fails_at("crash in", name))
+            throw crash{state.faults.chosen_point};
+    });
+}
+
+void broker::supervise(const std::function<void()>& program) {
+    try {
+        program();
+        return;
+    } catch (...) {
+        if (!server_->inspect([](server& state) { return state.faults.has_failed(); }))
+            throw;
+        verify();
+    }
+    program();
+}
+
+std::vector<std::string> broker::points() const {
+    return server_->inspect([](server& state) { return state.faults.passed_points(); });
+}
+
+void broker::fail_at(std::string_view point) {
+    server_->change([&](server& state) { state.faults.chosen_point = point; });
+}
+
+std::string broker::fault_point() const {
+    return server_->inspect([](server& state) { return state.faults.chosen_point; });
+}
+
+} // namespace taskwire::testing
