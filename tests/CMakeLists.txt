@@ -16,10 +16,10 @@ add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-mismatched-new-delete>
 set(optimised_folders support simulation bench chaos)
 
 if(TASKWIRE_LIBRARY_TESTS_ONLY)
-    set(folders support proto lib blocking loop)
+    set(folders support proto lib blocking testing loop)
 else()
-    set(folders support proto simulation captures codegen lib tools broker interop blocking released
-        loop manual)
+    set(folders support proto simulation captures codegen lib tools broker interop blocking testing
+        loop released manual)
     if(TASKWIRE_EXTRA_TESTS)
         list(APPEND folders oracles bench chaos everyday package platforms tidy mutations)
     endif()
