@@ -17,7 +17,7 @@ foreach(way IN ITEMS installed fetched)
             -D GENERATOR=${CMAKE_GENERATOR}
             -D SANITIZE=${TASKWIRE_SANITIZE}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/consume.cmake
-        PROGRAMS taskwire_client
+        PROGRAMS taskwire_client taskwire_testing
         PROPERTIES TIMEOUT 900)
 endforeach()
 
@@ -34,7 +34,7 @@ endforeach()
 foreach(part IN ITEMS debian install static)
     taskwire_add_test(package-${part} extra GROUP release BROKER
         COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${part}_test.py ${CMAKE_BINARY_DIR}
-        PROGRAMS static
+        PROGRAMS static taskwire_testing
         PROPERTIES TIMEOUT 900)
     set_property(TEST package-${part} APPEND PROPERTY FIXTURES_REQUIRED bare-roots)
 endforeach()

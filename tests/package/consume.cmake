@@ -38,6 +38,8 @@ execute_process(COMMAND nm ${WORK}/build/consumer OUTPUT_VARIABLE symbols COMMAN
 if(symbols MATCHES "work_queue|task_format")
     message(FATAL_ERROR "a program without a work queue links its code")
 endif()
+run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target unit_test)
+run(${WORK}/build/unit_test)
 if(NOT SANITIZE) # see lib/docs/platforms.md
     run(${CMAKE_COMMAND} --build ${WORK}/build --parallel 1 --target own_asio)
 endif()

@@ -29,7 +29,8 @@ class Debian(PackageCase):
         example = shutil.copy(SOURCE / "lib/examples/submit_tasks.cpp", project)
         run("cmake", "-G", "Ninja", "-S", project, "-B", project / "build", f"-DCMAKE_PREFIX_PATH={unpacked}/usr",
             f"-DEXAMPLE={example}")
-        run("cmake", "--build", project / "build", "--target", "example")
+        run("cmake", "--build", project / "build", "--target", "example", "unit_test")
+        run(project / "build/unit_test")
         run(SOURCE / "tests/package/example.sh", project / "build/example", unpacked / "usr/bin/taskwire")
 
     def test_workers_are_restarted_on_upgrade_and_stopped_on_removal(self):

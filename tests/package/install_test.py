@@ -34,6 +34,13 @@ class Install(PackageCase):
             SOURCE / "tests/released/v1/client.cpp", *flags, "-o", self.folder / "client")
         self.assertIn("Status: SUCCESS", run(self.folder / "client"))
 
+    def test_pkg_config_links_the_test_broker(self):
+        package = next(self.install("dev").rglob("taskwire-testing.pc"))
+        flags = run("env", f"PKG_CONFIG_PATH={package.parent}", "pkg-config", "--cflags", "--libs", package.stem)
+        program = self.folder / "unit_test"
+        run("clang++-19", "-std=c++20", SOURCE / "tests/package/consumer/unit_test.cpp", *flags.split(), "-o", program)
+        run(program)
+
     def test_the_readmes_cmake_lines_build_its_programs(self):
         readme = (SOURCE / "README.md").read_text()
         for name, code in re.findall(r"```cpp\n// (\S+)\n(.*?)```", readme, re.S):

@@ -29,12 +29,13 @@ consume() {
     cmake --fresh -S "$root/tests/package/consumer" -B "$work/consumer" -DCMAKE_BUILD_TYPE=Debug "$@"
     cmake --build "$work/consumer"
     "$work/consumer/consumer" | grep 'cannot connect to 127.0.0.1:1'
+    "$work/consumer/unit_test"
 }
 
 on_another_asio() {
     configure "$@"
-    cmake --build "$work/build" --target client_test blocking_test
-    fast_tests -R '^(lib|blocking)[.]' -E uri
+    cmake --build "$work/build" --target client_test blocking_test testing_test
+    fast_tests -R '^(lib|blocking|testing)[.]' -E uri
     "$work/build/tests/blocking/blocking_test" --test-suite=broker
     cmake --install "$work/build" --prefix "$work/prefix" --component dev >/dev/null
     consume -DCMAKE_PREFIX_PATH="$work/prefix" --no-warn-unused-cli "$@"

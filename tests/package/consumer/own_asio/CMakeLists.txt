@@ -4,6 +4,10 @@ foreach(part IN ITEMS blocking shared_context)
     add_library(${part} OBJECT ${part}.cpp)
     target_link_libraries(${part} PRIVATE taskwire::client)
 endforeach()
+foreach(part IN ITEMS test_broker shared_test_broker)
+    add_library(${part} OBJECT ${part}.cpp)
+    target_link_libraries(${part} PRIVATE taskwire::testing)
+endforeach()
 
 function(add_servers name asio) # PART...
     foreach(level IN ITEMS O0 O2)
@@ -20,7 +24,7 @@ function(add_servers name asio) # PART...
     endforeach()
 endfunction()
 
-add_servers(same ${TASKWIRE_ASIO_INCLUDE_DIR} blocking shared_context)
+add_servers(same ${TASKWIRE_ASIO_INCLUDE_DIR} blocking shared_context test_broker shared_test_broker)
 
 # Hand-written build files for 0.3.0 have these flags, and take Asio's functions from the archive.
 add_executable(separate server.cpp shared_context.cpp)
@@ -40,4 +44,4 @@ if(NOT other)
         file(WRITE ${other}/asio/detail/${class}.hpp "${text}")
     endforeach()
 endif()
-add_servers(other ${other} blocking)
+add_servers(other ${other} blocking test_broker)
