@@ -34,11 +34,12 @@ struct own_stream {
             given->async_write_some(pieces, at_home(std::move(done)));
         };
         close = [given] {
-            asio_error ignored; // the connection is over, whatever the stream says
-            if constexpr (requires { given->lowest_layer(); })
+            if constexpr (requires { given->lowest_layer(); }) {
+                asio_error ignored; // the connection is over, whatever the stream says
                 given->lowest_layer().close(ignored);
-            else
+            } else {
                 given->close();
+            }
         };
     }
 
