@@ -1,8 +1,6 @@
 // The names of the enumerations of taskwire::proto, for `to_string` and `operator<<`.
 #include <taskwire/enum_name.hpp>
 
-#include <ostream>
-
 #include <taskwire/error.hpp>
 #include <taskwire/frame.hpp>
 #include <taskwire/proto/channel.hpp>
@@ -13,10 +11,6 @@
 #include <taskwire/table.hpp>
 
 namespace taskwire {
-
-std::ostream& operator<<(std::ostream& stream, detail::enum_name value) {
-    return stream << value.text();
-}
 
 std::string_view name_of(detail::name_tag /*tag*/, errc value) {
     return detail::name_at(value, {"none",

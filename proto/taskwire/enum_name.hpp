@@ -2,7 +2,7 @@
 
 #include <cstddef>
 #include <initializer_list>
-#include <iosfwd>
+#include <ostream>
 #include <string_view>
 #include <type_traits>
 
@@ -41,7 +41,10 @@ inline std::string_view to_string(detail::enum_name value) {
 }
 
 /// Prints the name of an enumerator of any of taskwire's enumerations.
-std::ostream& operator<<(std::ostream& stream, detail::enum_name value);
+/// It is inline so that the archive of taskwire::proto needs no streams.
+inline std::ostream& operator<<(std::ostream& stream, detail::enum_name value) {
+    return stream << value.text();
+}
 
 namespace proto {
 using taskwire::to_string;
