@@ -38,7 +38,7 @@ TEST_SUITE("publisher") {
             with.far.send(1, ch::close{404, "NOT_FOUND - no exchange 'e'", 60, 40});
             with.far.expect<ch::close_ok>();
         }
-        CHECK(take(std::move(one)).what() == kind::unknown);
+        CHECK(take(std::move(one)).what() == (is_connection_lost ? kind::unknown : kind::refused));
         if (closed.valid())
             take(std::move(closed));
         // It asks for no other channel: the next one is the request's.
