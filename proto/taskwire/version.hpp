@@ -1,6 +1,6 @@
 #pragma once
 
-/// The version of these headers, for `#if`. Releases before 0.5 have no such header.
+/// The version of these headers, for `#if`. Test for it with `__has_include`: 0.4.0 lacks it.
 // NOLINTBEGIN(cppcoreguidelines-macro-usage, modernize-macro-to-enum)
 #define TASKWIRE_VERSION_MAJOR 0
 #define TASKWIRE_VERSION_MINOR 4
