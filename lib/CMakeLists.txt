@@ -41,6 +41,7 @@ set(client_sources
     taskwire/detail/remote_call.cpp
     taskwire/detail/rpc_core.cpp
     taskwire/detail/rpc_reply.cpp
+    taskwire/detail/server_version.cpp
     taskwire/detail/session.cpp
     taskwire/detail/session_connecting.cpp
     taskwire/detail/session_credentials.cpp

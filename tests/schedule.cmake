@@ -7,7 +7,7 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
     worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
     chaos.cluster_calls chaos.cluster_limits everyday-cluster everyday-cluster-short broker.hosted
-    worker-reboot worker-lost_node loop.examples)
+    worker-reboot worker-lost_node loop.examples testing.faults)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
     tools.process worker-shared_limits blocking.slow-exit
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/server_version.hpp>
 #include <taskwire/detail/session.hpp>
-#include <taskwire/detail/task_format/broker_version.hpp>
 
 /// Restores on a new session: the topology first, then publishers, then consumers.
 namespace taskwire::detail {
@@ -45,8 +45,8 @@ void prepend(std::vector<client_event::recovered::failure>& report,
 
 void client_core::restore_topology() {
     consumers_without_queue_.clear();
-    const auto version = task_format::version_of(session_->server_properties());
-    topology_.set_exchange_guards(version >= task_format::broker_version{4, 3});
+    const auto version = server_version(session_->server_properties());
+    topology_.set_exchange_guards(version >= std::array{4U, 3U, 0U});
     if (replay_.only_refused)
         topology_.begin_retry(replay_.is_last);
     else

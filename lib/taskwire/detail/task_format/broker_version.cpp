@@ -1,42 +1,12 @@
 #include <taskwire/detail/task_format/broker_version.hpp>
 
-#include <charconv>
-#include <string_view>
-#include <system_error>
+#include <taskwire/detail/server_version.hpp>
 
 namespace taskwire::detail::task_format {
 
-namespace {
-
-std::string_view text_of(table_view properties, std::string_view name) {
-    const auto field = properties.find(name);
-    return field ? field->as_string().value_or("") : "";
-}
-
-/// An operator can rename RabbitMQ (rabbit_reader.erl, server_properties), so its platform counts,
-/// too.
-bool is_other_product(table_view properties) {
-    const std::string_view product = text_of(properties, "product");
-    return !product.empty() && product.find("RabbitMQ") == std::string_view::npos &&
-           !text_of(properties, "platform").starts_with("Erlang");
-}
-
-} // namespace
-
 broker_version version_of(table_view server_properties) {
-    if (is_other_product(server_properties))
-        return {};
-    const std::string_view text = text_of(server_properties, "version");
-    const char* at = text.data();
-    const char* const end = at + text.size();
-    broker_version result;
-    for (unsigned* part : {&result.major, &result.minor, &result.patch}) {
-        const auto [after, fault] = std::from_chars(at, end, *part);
-        if (fault != std::errc{} || after == end || *after != '.')
-            break;
-        at = after + 1;
-    }
-    return result;
+    const auto [major, minor, patch] = server_version(server_properties);
+    return {major, minor, patch};
 }
 
 } // namespace taskwire::detail::task_format
