@@ -13,7 +13,7 @@ set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.s
     producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
     worker-status worker-stay_open worker-supply worker-company manual.recipes
     worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys
-    worker-hosting worker-secrets worker-cancel v5.peers v5.management broker.recovery)
+    worker-hosting worker-secrets worker-cancel v5.peers v5.management testing.in-process broker.recovery)
 
 # These mostly wait for timers, so more of them fit beside each other.
 set(waiting_tests worker-secrets worker-lost_node worker-reboot

@@ -18,15 +18,16 @@ pkg_check_modules(QT REQUIRED IMPORTED_TARGET Qt6Core)
 add_library(main_thread_check OBJECT main_thread_check.cpp)
 target_link_libraries(main_thread_check PRIVATE taskwire_build)
 foreach(name IN ITEMS loop_hello loop_poll loop_libuv loop_qt)
-    add_executable(${name} ${PROJECT_SOURCE_DIR}/lib/examples/${name}.cpp)
-    target_link_libraries(${name} PRIVATE taskwire::client taskwire_build main_thread_check)
-    set_target_properties(${name} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+    add_executable(checked_${name} ${PROJECT_SOURCE_DIR}/lib/examples/${name}.cpp)
+    target_link_libraries(checked_${name} PRIVATE taskwire::client taskwire_build main_thread_check)
+    set_target_properties(checked_${name} PROPERTIES OUTPUT_NAME ${name}
+        DISABLE_PRECOMPILE_HEADERS ON)
 endforeach()
-target_link_libraries(loop_libuv PRIVATE PkgConfig::LIBUV)
-target_sources(loop_qt PRIVATE after_qt.cpp)
-target_link_libraries(loop_qt PRIVATE PkgConfig::QT)
-target_compile_options(loop_qt PRIVATE -fPIC)
+target_link_libraries(checked_loop_libuv PRIVATE PkgConfig::LIBUV)
+target_sources(checked_loop_qt PRIVATE after_qt.cpp)
+target_link_libraries(checked_loop_qt PRIVATE PkgConfig::QT)
+target_compile_options(checked_loop_qt PRIVATE -fPIC)
 taskwire_add_test(loop.examples extra OWN_BROKER
-    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py $<TARGET_FILE_DIR:loop_hello>
-        ${broker_sh}
-    PROGRAMS loop_poll loop_libuv loop_qt)
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/examples_test.py
+        $<TARGET_FILE_DIR:checked_loop_hello> ${broker_sh}
+    PROGRAMS checked_loop_poll checked_loop_libuv checked_loop_qt)
