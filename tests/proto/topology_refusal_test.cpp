@@ -365,7 +365,8 @@ TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are re
     }
     SUBCASE("the guard is not permitted") {
         const close_reason forbidden{reply_code::access_refused, "no", true, x::bind::id};
-        CHECK(d.replay({{all[1], forbidden}, {all[3], forbidden}}) == all);
+        CHECK(d.replay({{all[1], forbidden}}) == lines{all[0], all[1], all[2]});
+        CHECK(d.replay() == plain);
     }
     SUBCASE("a plugin's exchange gets none") {
         d.note(x::declare{.exchange = "late", .type = "x-random", .auto_delete = true});
@@ -373,6 +374,17 @@ TEST_CASE("a guard keeps an auto-delete exchange alive while its bindings are re
     }
     CHECK(d.record.replay().restored == 2);
     CHECK(d.record.replay().failures.empty());
+}
+
+TEST_CASE("an exchange whose only binding was its guard is declared again") {
+    refusing_topology d;
+    d.note(x::declare{.exchange = "late", .type = "fanout", .auto_delete = true});
+    d.note(q::bind{"jobs", "late", "1", {}});
+    d.record.set_exchange_guards(true);
+    const auto all = d.replay();
+    const close_reason missing{reply_code::not_found, "no queue 'jobs'", true, q::bind::id};
+    CHECK(d.replay({{all[2], missing}}) == lines{all[0], all[1], all[2], all[3], all[0]});
+    CHECK(d.record.replay().restored == 1);
 }
 
 TEST_CASE("a binding that was recorded before its exchange waits for the declaration") {

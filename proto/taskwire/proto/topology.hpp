@@ -132,6 +132,7 @@ class topology {
         std::string arguments; ///< of declare or bind
         std::string name;      ///< present name of what is declared
         std::optional<close_reason> set_aside;
+        bool is_guard_forbidden = false; ///< the user cannot write to this exchange
 
         bool is_binding() const { return what != role::exchange && what != role::queue; }
     };
@@ -189,6 +190,8 @@ class topology {
     void choose_step();
     bool needs_guard(const std::string& exchange) const;
     bool finish_guard_step();
+    void forbid_guard(const std::string& exchange);
+    void restore_if_unbound(const std::string& exchange);
     bool may_succeed(place position) const;
     bool may_vanish(kind type, std::string_view name) const;
     void pin(kind type, std::string_view name);

@@ -100,7 +100,8 @@ bool topology::needs_guard(const std::string& exchange) const {
         !may_vanish(kind::exchange, exchange))
         return false;
     const auto& declaration = entries_.at(nodes_.at(key_of(kind::exchange, exchange)).declared);
-    return !decoded<spec::exchange::declare>(declaration.arguments).type.starts_with("x-");
+    return !declaration.is_guard_forbidden &&
+           !decoded<spec::exchange::declare>(declaration.arguments).type.starts_with("x-");
 }
 
 /// Without an argument, the binding of a headers exchange would match every message.
@@ -114,11 +115,32 @@ encoded_method topology::guard_step::method() const {
 /// False if the step was not about a guard.
 bool topology::finish_guard_step() {
     const auto step = std::exchange(guard_step_, std::nullopt);
-    if (step && step->is_removal)
+    if (step && step->is_removal) {
         guards_.erase(step->exchange);
-    else if (step)
+        restore_if_unbound(step->exchange);
+    } else if (step) {
         guards_[step->exchange] = guard_state::answered;
+    }
     return step.has_value();
+}
+
+/// The broker logs each refusal, so a forbidden guard is not tried on later connections.
+void topology::forbid_guard(const std::string& exchange) {
+    guards_.erase(exchange);
+    const auto found = nodes_.find(key_of(kind::exchange, exchange));
+    if (found != nodes_.end() && found->second.declared != 0)
+        entries_.at(found->second.declared).is_guard_forbidden = true;
+}
+
+/// If the guard was the exchange's only binding, the broker has deleted the exchange with it.
+void topology::restore_if_unbound(const std::string& exchange) {
+    const auto found = nodes_.find(key_of(kind::exchange, exchange));
+    if (found == nodes_.end())
+        return;
+    for (const place position : found->second.bindings)
+        if (may_succeed(position) && parse_binding(entries_.at(position)).source == exchange)
+            return;
+    repeat(kind::exchange, exchange);
 }
 
 std::optional<topology::renaming> topology::step_succeeded(std::string_view reply_arguments) {
@@ -261,8 +283,13 @@ bool topology::consumer_refused(std::string_view queue, const close_reason& reas
 }
 
 void topology::step_failed(const close_reason& why) {
+    if (guard_step_ && why.code == reply_code::access_refused) {
+        forbid_guard(guard_step_->exchange);
+        guard_step_.reset();
+        return;
+    }
     if (finish_guard_step() && !names_missing_exchange(why))
-        return; // the user may lack the permission for a guard
+        return; // the binding is tried without a guard
     if (!std::exchange(step_due_, false))
         return;
     const auto found = entries_.find(step_);
