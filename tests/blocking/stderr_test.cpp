@@ -2,36 +2,15 @@
 
 #include <unistd.h>
 
-#include <cstdio>
+#include <array>
+#include <csignal>
 
+#include "captured_stderr.hpp"
 #include "played.hpp"
 
 /// What a client prints when the program has no callback that could learn of a problem.
 namespace taskwire::test {
 namespace {
-
-/// Redirects stderr to a file while it lives.
-class captured_stderr {
-  public:
-    captured_stderr() { ::dup2(::fileno(file_), STDERR_FILENO); }
-    captured_stderr(const captured_stderr&) = delete;
-    captured_stderr& operator=(const captured_stderr&) = delete;
-    ~captured_stderr() {
-        ::dup2(original_, STDERR_FILENO);
-        ::close(original_);
-        static_cast<void>(std::fclose(file_));
-    }
-
-    std::string text() const {
-        std::string bytes(4'096, '\0');
-        const auto size = ::pread(::fileno(file_), bytes.data(), bytes.size(), 0);
-        return bytes.substr(0, static_cast<std::size_t>(size));
-    }
-
-  private:
-    std::FILE* file_ = std::tmpfile();
-    int original_ = ::dup(STDERR_FILENO);
-};
 
 template <class Method, class Reply>
 void request_and_answer(played& pair, const Method& method, const Reply& reply, bool is_first) {
@@ -74,6 +53,36 @@ TEST_CASE("a client without callbacks prints what would go unnoticed") {
     CHECK(text.find("prefetch_count") < second_line);
     CHECK(text.substr(second_line) == "taskwire: not restored after a reconnect: queue.declare "
                                       "a?b: ACCESS_REFUSED - no (and 1 more)\n");
+}
+
+TEST_CASE("a recovery that keeps losing its connection says so once") {
+    const captured_stderr output;
+    client_options options;
+    options.recovery.pause_first = options.recovery.pause_max = 1ms;
+    played pair{{}, options};
+    request_and_answer(pair, spec::queue::declare{.queue = "q"}, spec::queue::declare_ok{"q"},
+                       true);
+    for (int count = 0; count < 8; ++count) {
+        pair.far.send(0, spec::connection::close{541, "INTERNAL_ERROR"});
+        pair.accept();
+        pair.far.expect<spec::channel::open>();
+    }
+    CHECK(output.text() == "taskwire: recovery keeps losing its connection: INTERNAL_ERROR\n");
+}
+
+TEST_CASE("a warning raises no signal if stderr has no reader") {
+    static volatile std::sig_atomic_t was_raised = 0;
+    played pair;
+    const captured_stderr restored;
+    std::array<int, 2> ends{};
+    REQUIRE(::pipe(ends.data()) == 0);
+    ::dup2(ends[1], STDERR_FILENO);
+    ::close(ends[0]);
+    ::close(ends[1]);
+    const auto previous_handler = std::signal(SIGPIPE, [](int) { was_raised = 1; });
+    request_and_answer(pair, basic::qos{.prefetch_count = 5}, basic::qos_ok{}, true);
+    std::signal(SIGPIPE, previous_handler);
+    CHECK(int{was_raised} == 0);
 }
 
 TEST_CASE("a client with a callback prints nothing") {

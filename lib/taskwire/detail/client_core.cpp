@@ -123,6 +123,8 @@ void client_core::on_lost(const failure& what) {
     last_fault_ = {why.code, std::make_shared<const close_reason>(why)};
     timer_.cancel(); // there is nothing to complete any more
     const bool was_established = recovery_.is_established();
+    if (!was_established && !has_ended())
+        note_interrupted_replay(why);
     const auto action =
         recovery_.next(recovery_event::lost{why, std::exchange(cause_is_left_out_, false)}, now());
     if (was_established && !std::holds_alternative<recovery_action::give_up>(action)) {
@@ -156,6 +158,7 @@ void client_core::on_action(const recovery_action::replay& action) {
 
 void client_core::on_action(const recovery_action::done& action) {
     last_fault_ = {};
+    interrupted_replay_count_ = 0;
     if (action.retry_at != never)
         wake_at(action.retry_at);
     const bool was_open = std::exchange(state_, state::open) == state::open;

@@ -161,6 +161,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     // client_reporting.cpp
     void tell(any_client_event event);
     void print_if_unobserved(std::string_view line) const;
+    void note_interrupted_replay(const close_reason& reason);
     void warn_of_qos();
 
     // client_requests.cpp
@@ -194,6 +195,7 @@ class client_core : public std::enable_shared_from_this<client_core> {
     std::map<member_id, member<consumer_core>> consumers_;
     member_id next_member_ = 1;
     std::deque<waiting_request> waiting_requests_;
+    unsigned interrupted_replay_count_ = 0; ///< in the present outage
     bool has_warned_of_qos_ = false;
 
     std::size_t endpoint_ = 0; ///< of the present or last attempt

@@ -1,10 +1,8 @@
 // The part of client_core that tells a program what has happened.
 #include <taskwire/detail/client_core.hpp>
 
-#include <cstdio>
-
+#include <taskwire/detail/process.hpp>
 #include <taskwire/detail/session.hpp>
-#include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
 namespace {
@@ -50,7 +48,14 @@ std::string summarize_failures(const Event& event) {
 /// For problems that no call reports: a program without callbacks would never learn of them.
 void client_core::print_if_unobserved(std::string_view line) const {
     if (!line.empty() && !options_.on_event && !options_.connect.on_log)
-        (void)std::fputs(("taskwire: " + printable(line) + '\n').c_str(), stderr);
+        print_to_stderr(line);
+}
+
+/// A replay that always ends its connection gives nothing up, but never finishes either.
+void client_core::note_interrupted_replay(const close_reason& reason) {
+    constexpr unsigned reported_count = 5;
+    if (++interrupted_replay_count_ == reported_count)
+        print_if_unobserved("recovery keeps losing its connection: " + describe(reason));
 }
 
 void client_core::warn_of_qos() {

@@ -5,13 +5,16 @@
 #include <unistd.h>
 #endif
 
+#include <cerrno>
 #include <chrono>
+#include <cstdio>
 #include <cstdlib>
 #include <mutex>
 #include <utility>
 #include <vector>
 
 #include <taskwire/failure.hpp>
+#include <taskwire/printable.hpp>
 
 namespace taskwire::detail {
 
@@ -70,6 +73,21 @@ void process_mark::watch_forks() {
 #endif
 
 unsigned process_mark::fork_depth_ = 0;
+
+void print_to_stderr(std::string_view text) {
+    const auto line = "taskwire: " + printable(text) + '\n';
+    const signals_blocked meanwhile;
+    if (std::fputs(line.c_str(), stderr) != EOF || errno != EPIPE)
+        return;
+#if !defined(_WIN32)
+    sigset_t pending;
+    sigset_t broken_pipe;
+    sigemptyset(&broken_pipe);
+    sigaddset(&broken_pipe, SIGPIPE);
+    if (int number = 0; sigpending(&pending) == 0 && sigismember(&pending, SIGPIPE) == 1)
+        sigwait(&broken_pipe, &number);
+#endif
+}
 
 void throw_unusable_handle(bool is_empty) {
     throw error{failure_with(

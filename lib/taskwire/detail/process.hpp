@@ -4,6 +4,7 @@
 #include <csignal>
 #include <functional>
 #include <memory>
+#include <string_view>
 
 #include <taskwire/types.hpp>
 
@@ -41,6 +42,9 @@ class cancellation_deferred {
   private:
     [[maybe_unused]] int before_ = 0;
 };
+
+/// Prints "taskwire: TEXT" as one line. A pipe without a reader causes no SIGPIPE.
+void print_to_stderr(std::string_view text);
 
 /// Differs in a forked child. Async-signal-safe.
 long process_id();
