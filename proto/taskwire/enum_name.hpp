@@ -36,7 +36,9 @@ class enum_name {
 } // namespace detail
 
 /// The name of an enumerator of any of taskwire's enumerations, such as "stale".
-inline std::string_view to_string(detail::enum_name value) {
+/// It is a template so that a program's `to_string(std::error_code)` still wins for an `errc`.
+template <class = void>
+std::string_view to_string(detail::enum_name value) {
     return value.text();
 }
 

@@ -216,7 +216,7 @@ std::optional<T> field_value::as() const {
         const auto count = as_integer();
         const std::chrono::milliseconds time{count.value_or(0)};
         const std::chrono::duration<double> seconds = time;
-        const bool fits = count && T::min() < seconds && seconds < T::max();
+        const bool fits = count && T::min() <= seconds && seconds < T::max();
         return fits ? std::optional{std::chrono::duration_cast<T>(time)} : std::nullopt;
     } else if constexpr (std::same_as<T, std::string_view> || std::same_as<T, std::string>) {
         return std::optional<T>{as_string()};
@@ -234,13 +234,26 @@ std::optional<T> field_value::as() const {
     }
 }
 
+namespace detail {
+
+template <class Rep, class Period>
+std::int64_t to_milliseconds(std::chrono::duration<Rep, Period> time) {
+    const double count = std::chrono::duration<double, std::milli>{time}.count();
+    if (-0x1p63 < count && count < 0x1p63)
+        return std::chrono::ceil<std::chrono::milliseconds>(time).count();
+    throw std::system_error{std::make_error_code(std::errc::value_too_large),
+                            "a table cannot carry so long a duration"};
+}
+
+} // namespace detail
+
 class table;
 class array;
 
 /// A value to put into a table, already in wire form.
 ///
 /// *Errors*: throws std::system_error with errc::number_not_finite for NaN and infinity, which
-/// RabbitMQ refuses, and with std::errc::value_too_large for an unsigned integer from 2^63 on.
+/// RabbitMQ refuses, and with std::errc::value_too_large for a number or milliseconds from 2^63 on.
 class table_value {
   public:
     table_value(bool value);
@@ -264,7 +277,7 @@ class table_value {
     /// In milliseconds, rounded up: the unit of x-message-ttl, x-expires and x-consumer-timeout.
     template <class Rep, class Period>
     table_value(std::chrono::duration<Rep, Period> time)
-        : table_value(std::chrono::ceil<std::chrono::milliseconds>(time).count()) {}
+        : table_value(detail::to_milliseconds(time)) {}
     table_value(float value);
     table_value(double value);
     table_value(decimal value);

@@ -47,6 +47,11 @@ std::ostream& operator<<(std::ostream& stream, Enum /*value*/) {
     return stream << "own enumerator, ";
 }
 
+[[maybe_unused]] std::string to_string(std::error_code code) {
+    return code.message();
+}
+static_assert(std::same_as<decltype(to_string(taskwire::errc::nacked)), std::string>);
+
 std::string to_string(taskwire::settle_result /*result*/) {
     return "own string";
 }

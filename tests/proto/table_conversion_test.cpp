@@ -19,6 +19,8 @@ TEST_CASE("sizes and durations are sent as the signed integers that RabbitMQ rea
     CHECK(table{{"ttl", 2min}} == table{{"ttl", std::int64_t{120'000}}});
     CHECK(table{{"ttl", 1.5s}}.get<int>("ttl") == 1'500);
     CHECK(table{{"ttl", 1us}}.get<int>("ttl") == 1); // a TTL of 0 would drop the message
+    CHECK_THROWS_AS(table_value{std::chrono::seconds::max()}, std::system_error);
+    CHECK(table{{"ttl", 0}}.get<std::chrono::duration<unsigned>>("ttl").has_value());
     constexpr std::uint64_t largest = std::numeric_limits<std::int64_t>::max();
     CHECK(table{{"n", largest}}.get<std::uint64_t>("n") == largest);
     CHECK_THROWS_WITH_AS(table_value{largest + 1}, doctest::Contains("9223372036854775808"),
