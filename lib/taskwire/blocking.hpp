@@ -131,9 +131,9 @@ class consumer {
     settle_result reject(delivery_id which, bool requeue) const;
 
     /// Answers a request and acknowledges it. The reply goes to the request's `reply_to` with its
-    /// `correlation_id`, on a channel that the first reply opens. Returns the reply's outcome. If
+    /// `correlation_id`, on a channel that carries no other reply. Returns the reply's outcome. If
     /// the broker does not accept the reply, the caller gets errc::call_failed. If an outage or the
-    /// timeout interrupts it, the request is delivered again.
+    /// timeout interrupts it, the request is delivered again. Throws if the user may not publish.
     publish_outcome reply(const delivery& request, body_view body,
                           const spec::basic::properties& properties = {},
                           timeout within = {}) const;

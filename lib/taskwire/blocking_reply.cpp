@@ -2,6 +2,7 @@
 #include <taskwire/blocking.hpp>
 
 #include <taskwire/detail/blocking_states.hpp>
+#include <taskwire/detail/channel_core.hpp>
 #include <taskwire/detail/rpc_reply.hpp>
 
 namespace taskwire::blocking {
@@ -12,8 +13,8 @@ bool is_rejected(const publish_outcome& outcome) {
     const auto code = outcome.code();
     if (outcome.status() != publish_outcome::kind::refused)
         return outcome.status() == publish_outcome::kind::nacked;
-    return code == reply_code::precondition_failed || code == reply_code::access_refused ||
-           code == errc::string_too_long || code == errc::header_exceeds_frame_max;
+    return code == reply_code::precondition_failed || code == errc::string_too_long ||
+           code == errc::header_exceeds_frame_max;
 }
 
 publish_outcome not_sent(errc code, std::string text) {
@@ -22,19 +23,30 @@ publish_outcome not_sent(errc code, std::string text) {
 
 } // namespace
 
-/// Replies have a channel of their own, so one that the broker refuses costs no other request. If
-/// two threads open one at the same time, the second is dropped after its reply.
-publisher consumer::state::reply_publisher(timeout within) {
+/// Each reply in flight has a channel to itself, so one that the broker refuses costs no other.
+publish_outcome consumer::state::publish_reply(std::string_view address,
+                                               const spec::basic::properties& properties,
+                                               body_view body, timeout within) {
+    publisher channel;
     {
         const detail::shared_loop::visit locked{context->loop};
-        if (replies)
-            return replies;
+        if (!idle_publishers.empty()) {
+            channel = std::move(idle_publishers.back());
+            idle_publishers.pop_back();
+        }
     }
-    auto opened = owner.open_publisher({}, within);
+    try {
+        if (!channel)
+            channel = owner.open_publisher({}, within);
+    } catch (const error& fault) {
+        if (fault.code() != errc::request_timed_out)
+            throw;
+        return not_sent(errc::request_timed_out, fault.what());
+    }
+    auto outcome = channel.publish({.routing_key = address}, properties, body, within);
     const detail::shared_loop::visit locked{context->loop};
-    if (!replies)
-        replies = opened;
-    return opened;
+    idle_publishers.push_back(std::move(channel));
+    return outcome;
 }
 
 publish_outcome consumer::reply(const delivery& request, body_view body,
@@ -42,10 +54,12 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
     bool needs_settling = false;
     {
         const detail::blocking_call call{state_};
-        needs_settling = !state_->core().options().no_ack;
-        if (needs_settling && state_->core().is_stale(request))
-            return not_sent(errc::stale_delivery,
-                            "the request is settled, or will be delivered again");
+        const auto& core = state_->core();
+        const bool is_taken_back =
+            core.channel()->id() != request.id().channel || core.channel()->reason();
+        if (is_taken_back && !core.options().no_ack)
+            return not_sent(errc::stale_delivery, "the request's channel has closed");
+        needs_settling = !core.options().no_ack && !core.is_stale(request);
     }
     const auto asked = request.properties();
     const bool has_address = !asked.reply_to.value_or("").empty();
@@ -56,10 +70,9 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
     if (!has_address)
         return not_sent(errc::name_refused, "the request has no reply_to");
 
-    const auto replies = state_->reply_publisher(within);
     const auto send = [&](spec::basic::properties sent, body_view bytes) {
         sent.correlation_id = asked.correlation_id;
-        return replies.publish({.routing_key = *asked.reply_to}, sent, bytes, within);
+        return state_->publish_reply(*asked.reply_to, sent, bytes, within);
     };
     auto outcome = send(properties, body);
     if (is_rejected(outcome)) {
@@ -70,6 +83,10 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
         ack(request);
     else if (needs_settling)
         reject(request, /*requeue=*/true);
+    // Without the permission no request can be answered, so the server must not go on taking them.
+    if (outcome.status() == publish_outcome::kind::refused &&
+        outcome.code() == reply_code::access_refused)
+        throw error{detail::failure_with(outcome.code(), "cannot reply: " + outcome.text())};
     return outcome;
 }
 

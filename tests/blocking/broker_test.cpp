@@ -153,11 +153,17 @@ TEST_CASE_FIXTURE(with_queue, "reply answers a call and acknowledges its request
     const auto answer = calling.get();
     CHECK(answer.body() == "144");
     CHECK(answer.properties().content_type == "text/plain");
-    CHECK(requests.reply(request, "again").code() == errc::stale_delivery);
+
+    calling = aside([&] { return rpc.call({.routing_key = queue}, {}, "3"); });
+    const auto acknowledged = requests.next().value();
+    requests.ack(acknowledged);
+    CHECK(requests.reply(acknowledged, "9").confirmed());
+    CHECK(calling.get().body() == "9");
 
     put("no reply_to");
     CHECK(requests.reply(requests.next().value(), {}).text() == "the request has no reply_to");
     requests.close();
+    CHECK(requests.reply(request, "again").code() == errc::stale_delivery);
     CHECK(get().empty);
 }
 

@@ -380,6 +380,26 @@ TEST_CASE("a request whose reply is not confirmed in time goes back to its queue
     pair.far.send(reply.channel, basic::ack{1});
 }
 
+TEST_CASE("a forbidden reply throws, keeps its request, and costs no other reply") {
+    played pair;
+    const auto requests = pair.open_consumer();
+    const auto start_reply = [&](std::uint64_t tag) {
+        pair.far.send_message(1, basic::deliver{"c", tag, false, "", "q"}, {.reply_to = "a"}, "");
+        auto outcome = aside([&] { return requests.reply(requests.next().value(), ""); });
+        played::accept_publisher(pair.far);
+        return std::pair{std::move(outcome), pair.far.expect_message().channel};
+    };
+    auto forbidden = start_reply(1);
+    auto other = start_reply(2);
+    pair.far.send(forbidden.second, spec::channel::close{403, "ACCESS_REFUSED", 60, 40});
+    CHECK(thrown_by([&] { return forbidden.first.get(); }).code() == reply_code::access_refused);
+    pair.far.expect<spec::channel::close_ok>();
+    pair.far.expect<spec::channel::open>();
+    CHECK(*pair.far.expect<basic::reject>().method == basic::reject{1, true});
+    pair.far.send(other.second, basic::ack{1});
+    CHECK(other.first.get().confirmed());
+}
+
 TEST_SUITE_END();
 
 } // namespace taskwire::test

@@ -29,12 +29,13 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
         return core().options().no_ack && (is_cancelled || core().has_ended());
     }
 
-    /// The publisher for `reply`, opened on first use.
-    publisher reply_publisher(timeout within);
+    publish_outcome publish_reply(std::string_view address,
+                                  const spec::basic::properties& properties, body_view body,
+                                  timeout within);
 
     bool is_cancelled = false;
     blocking::client owner;
-    publisher replies; ///< guarded by the loop's lock
+    std::vector<publisher> idle_publishers; ///< for replies; guarded by the loop's lock
 };
 
 struct rpc_client::state : detail::blocking_member<detail::rpc_core> {
