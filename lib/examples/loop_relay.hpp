@@ -22,15 +22,18 @@ inline void start_relay(taskwire::loop_client& client) {
     client.request(taskwire::spec::queue::declare{.queue = "outbox", .durable = true});
     client.consume("inbox", {.prefetch_count = 64}, [&](const taskwire::delivery& message) {
         std::cout << message.body() << '\n' << std::flush; // the work
+        const auto settle = [&client, id = message.id()](const taskwire::publish_outcome& outcome) {
+            using enum taskwire::publish_outcome::kind;
+            std::cout << outcome << '\n';
+            if (outcome.status() == confirmed)
+                client.ack(id);
+            else if (outcome.status() == returned || outcome.status() == nacked)
+                client.close(); // the outbox is missing or full; the message stays in the inbox
+            else
+                client.nack(id, /*requeue=*/true);
+        };
         client.publish({.routing_key = "outbox", .mandatory = true}, {.delivery_mode = 2},
-                       message.body(),
-                       [&, id = message.id()](const taskwire::publish_outcome& outcome) {
-                           std::cout << outcome << '\n';
-                           if (outcome.confirmed())
-                               client.ack(id);
-                           else
-                               client.nack(id, /*requeue=*/true);
-                       });
+                       message.body(), settle);
         if (message.body() == "quit")
             client.close();
     });

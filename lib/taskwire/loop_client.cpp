@@ -3,12 +3,10 @@
 #include <taskwire/loop_client.hpp>
 
 #include <atomic>
-#include <cstdio>
 
 #include <taskwire/channel.hpp>
 #include <taskwire/detail/loop/loop_core.hpp>
 #include <taskwire/detail/process.hpp>
-#include <taskwire/printable.hpp>
 
 namespace taskwire {
 namespace {
@@ -19,12 +17,18 @@ using detail::dispatch_queue;
 constexpr std::chrono::milliseconds shutdown_time_max{1'000};
 
 detail::loop_reply copy_reply(method_id request, const proto::event::reply& reply,
-                              detail::kept_names& names) {
+                              const detail::client_core& client) {
+    auto& names = client.queue().records().names;
     if (request == spec::queue::declare::id)
         return {.queue = detail::reply_of<spec::queue::declare>::read(reply, names)};
     if (request == spec::basic::get::id)
         return {.message = detail::reply_of<spec::basic::get>::read(reply, names)};
     return {.arguments = std::string{reply.arguments}};
+}
+
+void require_argument(bool is_valid, const char* advice) {
+    if (!is_valid)
+        throw error{detail::failure_with(make_error_code(std::errc::invalid_argument), advice)};
 }
 
 } // namespace
@@ -51,21 +55,26 @@ struct loop_client::state {
             report(subject, fault);
     }
 
-    void report_outcome(dispatch_queue::key<callback<publish_outcome>> key,
-                        publish_outcome outcome) {
-        --unconfirmed_count;
-        if (const auto done = loop.take(key); *done)
-            (*done)(std::move(outcome));
-        else if (!outcome.confirmed())
-            report("a message was not confirmed",
-                   detail::failure_with(outcome.code(), to_string(outcome)));
+    /// The callback of a message that was published without one.
+    callback<publish_outcome> outcome_reporter(const spec::basic::publish& method) const {
+        return [this, exchange = std::string{method.exchange},
+                key = std::string{method.routing_key}](const publish_outcome& outcome) {
+            if (outcome.confirmed())
+                return;
+            const auto text = "a message for the exchange '" + exchange + "' with the key '" + key +
+                              "' ended as " + to_string(outcome.status());
+            const bool has_detail =
+                outcome.code().message().find(outcome.text()) == std::string::npos;
+            report(spec::basic::publish::name,
+                   detail::failure_with(outcome.code(),
+                                        has_detail ? text + ": " + outcome.text() : text));
+        };
     }
 
     void report(std::string_view subject, const failure& fault) const {
         if (const auto handler = dispatch_queue::get(on_error); *handler)
             return (*handler)(fault);
-        const auto line = "taskwire: " + std::string{subject} + ": " + describe(fault);
-        (void)std::fputs((printable(line) + '\n').c_str(), stderr);
+        detail::print_to_stderr(std::string{subject} + ": " + describe(fault));
     }
 
     template <class Method>
@@ -76,6 +85,10 @@ struct loop_client::state {
     void shut_down(time_point deadline) {
         thread->post([this] { core.shut_down(shutdown_time_max / 2); });
         thread->join(deadline);
+        if (const auto count = unconfirmed_count - unreported_confirm_count; count != 0)
+            detail::print_to_stderr("a loop_client has ended with unconfirmed messages (" +
+                                    std::to_string(count) +
+                                    "); call close, and dispatch until is_closed");
     }
 
     loop_options options; ///< without its callbacks
@@ -86,6 +99,7 @@ struct loop_client::state {
     detail::loop_core core;
 
     std::atomic<std::size_t> unconfirmed_count = 0;
+    std::atomic<std::size_t> unreported_confirm_count = 0; ///< among those
     std::atomic<std::uint64_t> last_consumer = 0;
     std::atomic<bool> is_closing = false;
     std::atomic<bool> is_closed = false;
@@ -151,7 +165,7 @@ void loop_client::send(proto::encoded_method method,
     auto& self = usable_state();
     const auto done = [&self, id = method.id, key = self.loop.keep(std::move(on_reply))](
                           const failure& fault, const proto::event::reply* answer) {
-        auto copy = fault ? detail::loop_reply{} : copy_reply(id, *answer, self.core.queue_names());
+        auto copy = fault ? detail::loop_reply{} : copy_reply(id, *answer, self.core.client());
         self.loop.post([&self, id, key, fault, copy = std::move(copy)]() mutable {
             self.complete(key, spec::method_name(id), fault, std::move(copy));
         });
@@ -168,15 +182,33 @@ void loop_client::request(const spec::basic::get& method, callback<const failure
          });
 }
 
+void loop_client::queue_name(std::string_view declared,
+                             callback<const failure&, std::string> on_name) {
+    auto& self = usable_state();
+    const auto done = [&self, key = self.loop.keep(std::move(on_name))](const failure& fault,
+                                                                        const std::string& name) {
+        self.loop.post(
+            [&self, key, fault, name] { self.complete(key, "queue_name", fault, name); });
+    };
+    self.thread->post(
+        [&self, name = std::string{declared}, done] { self.core.client().queue_name(name, done); });
+}
+
 void loop_client::publish(const spec::basic::publish& method,
                           const spec::basic::properties& properties, body_view body,
                           callback<publish_outcome> on_outcome) {
     auto& self = usable_state();
     detail::outgoing message{method, properties, detail::offered_body{body}};
-    const auto done = [&self,
-                       key = self.loop.keep(std::move(on_outcome))](publish_outcome&& outcome) {
+    const auto key =
+        self.loop.keep(on_outcome ? std::move(on_outcome) : self.outcome_reporter(method));
+    const auto done = [&self, key](publish_outcome&& outcome) {
+        if (outcome.confirmed())
+            ++self.unreported_confirm_count;
         self.loop.post([&self, key, outcome = std::move(outcome)]() mutable {
-            self.report_outcome(key, std::move(outcome));
+            --self.unconfirmed_count;
+            if (outcome.confirmed())
+                --self.unreported_confirm_count;
+            (*self.loop.take(key))(std::move(outcome));
         });
     };
     ++self.unconfirmed_count;
@@ -194,10 +226,12 @@ loop_client::consumer_id loop_client::consume(std::string_view queue,
                                               callback<delivery> on_delivery,
                                               callback<const failure&> on_end) {
     auto& self = usable_state();
-    if (!on_delivery || options.on_demand)
-        throw error{
-            detail::failure_with(make_error_code(std::errc::invalid_argument),
-                                 "consume needs a callback, and does not support on_demand")};
+    require_argument(static_cast<bool>(on_delivery), "consume needs a callback for deliveries");
+    require_argument(!queue.empty(),
+                     "consume needs a queue; a server-named one is in its declaration's reply");
+    require_argument(queue != "amq.rabbitmq.reply-to",
+                     "a loop_client has no direct reply-to; declare a reply queue");
+    require_argument(!options.on_demand, "a loop_client has no on_demand; set prefetch_count");
     const auto delivery_key = self.loop.keep(std::move(on_delivery));
     const auto deliver = [&self, delivery_key](delivery&& message) {
         if (!self.is_closing)

@@ -118,6 +118,9 @@ class loop_client {
     }
     /// Takes one message, to be settled by `ack`, `nack` or `reject`.
     void request(const spec::basic::get& method, callback<const failure&, got> on_reply);
+    /// Looks up the present name of a server-named queue, which gets another on each connection.
+    /// It fails during an outage.
+    void queue_name(std::string_view declared, callback<const failure&, std::string> on_name);
 
     /// Publishes a message with a confirm. Without a callback, an outcome other than `confirmed`
     /// goes to `on_error`.
@@ -128,7 +131,7 @@ class loop_client {
 
     /// Starts a consumer on a channel of its own. `on_end` is called once, after the last delivery:
     /// with an empty failure after `cancel` or `close`, and otherwise with the reason.
-    /// *Errors*: throws `taskwire::error` for `consumer_options::on_demand`.
+    /// *Errors*: throws `taskwire::error` for an empty name, direct reply-to and `on_demand`.
     consumer_id consume(std::string_view queue, const consumer_options& options,
                         callback<delivery> on_delivery, callback<const failure&> on_end = {});
     /// Ends a consumer. It still gets the deliveries that the broker has already sent, and they can

@@ -104,8 +104,8 @@ class broker {
     void wait_for_consumers(std::string_view queue, std::size_t count = 1) const;
     /// Waits until the queue exists and `is_drained`.
     void wait_until_drained(std::string_view queue) const;
-    /// Waits for a condition on this broker, which it checks after each change of the broker. The
-    /// description is for the error message.
+    /// Waits for a condition, which it checks after each change of the broker and each millisecond.
+    /// The description is for the error message.
     void wait_until(const std::function<bool()>& condition,
                     std::string_view description = "the condition holds") const;
 

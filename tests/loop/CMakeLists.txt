@@ -3,8 +3,8 @@ if(NOT TARGET taskwire_client)
     return()
 endif()
 
-add_executable(loop_test closing_test.cpp consuming_test.cpp dispatch_test.cpp order_test.cpp
-    sweep_test.cpp)
+add_executable(loop_test closing_test.cpp consuming_test.cpp dispatch_test.cpp in_process_test.cpp
+    order_test.cpp)
 target_link_libraries(loop_test PRIVATE taskwire::testing taskwire_test_main taskwire_scripted_server)
 taskwire_add_test(loop.client fast COMMAND loop_test)
 

@@ -1,6 +1,8 @@
 #if !defined(_WIN32)
 #include <sys/wait.h>
 #include <unistd.h>
+
+#include "../blocking/captured_stderr.hpp"
 #endif
 
 #include <cstdio>
@@ -131,6 +133,18 @@ TEST_CASE_FIXTURE(scripted_loop, "the destructor destroys callbacks uncalled, on
 }
 
 #if !defined(_WIN32)
+
+TEST_CASE_FIXTURE(scripted_loop, "the destructor reports the messages that were not confirmed") {
+    const captured_stderr output;
+    connect();
+    publish("confirmed");
+    publish("not confirmed");
+    accept_publisher();
+    broker.send(broker.expect_message().channel, basic::ack{1});
+    await_wake();
+    client.reset();
+    CHECK(output.text().find("unconfirmed messages (1)") != std::string::npos);
+}
 
 TEST_CASE_FIXTURE(scripted_loop, "std::exit in a callback sends the last acknowledgement") {
     static_cast<void>(std::fflush(nullptr));

@@ -56,6 +56,32 @@ TEST_CASE_FIXTURE(scripted_loop, "a loss repeats an interrupted declaration, but
     }
 }
 
+TEST_CASE_FIXTURE(scripted_loop, "a declaration and a consumer outlast an alarm") {
+    options.connect.protocol.request_timeout = 2s;
+    options.connect.on_blocked = [&](bool, std::string_view reason) { trace.emplace_back(reason); };
+    connect();
+    broker.send(0, spec::connection::blocked{"memory"});
+    expect_trace({"memory"});
+    const auto stall = [&] {
+        broker.expect<spec::channel::open>(); // it times out
+        broker.expect<spec::channel::close>();
+    };
+    SUBCASE("a declaration") {
+        client->request(spec::queue::declare{.queue = "q"}, tracer("declared"));
+        stall();
+        broker.open_channel();
+        answer<spec::queue::declare>(spec::queue::declare_ok{"q"});
+        expect_trace({"declared"});
+    }
+    SUBCASE("a consumer") {
+        consume();
+        stall();
+        accept_consumer();
+        deliver(1, 1);
+        expect_trace({"1"});
+    }
+}
+
 TEST_CASE_FIXTURE(scripted_loop, "a failure without a callback goes to on_error") {
     connect();
     client->request(spec::queue::purge{"q"});

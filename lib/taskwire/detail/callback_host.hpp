@@ -7,6 +7,7 @@
 #include <type_traits>
 
 #include <taskwire/asio.hpp>
+#include <taskwire/connect_options.hpp>
 #include <taskwire/detail/callback.hpp>
 #include <taskwire/proto/sasl.hpp>
 
@@ -26,6 +27,14 @@ struct callback_host {
     /// The executor of a dial attempt. Its handlers do not overlap with that job. It stays valid
     /// after the client's end, and then drops its handlers.
     std::function<strand()> make_dial_strand;
+};
+
+/// A `connect_options::dial` of our own. It runs none of the program's code, so a `loop_client`
+/// connects through it without waiting for the loop.
+struct library_dial {
+    std::function<void(const dial_attempt&)> connect;
+
+    void operator()(const dial_attempt& attempt) const { connect(attempt); }
 };
 
 /// A callback's argument that outlives the call.

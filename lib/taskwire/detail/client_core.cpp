@@ -226,6 +226,10 @@ bool client_core::is_connected() const {
            (recovery_.is_established() || recovery_.state() == proto::recovery_state::replaying);
 }
 
+bool client_core::is_blocked() const {
+    return is_connected() && session_->machine().blocked();
+}
+
 /// The failure of an operation without a connection: why there is none.
 failure client_core::not_connected() const {
     if (has_ended())

@@ -41,6 +41,8 @@ class client_core : public std::enable_shared_from_this<client_core> {
     const final_reason& why_ended() const { return why_ended_; }
     counters read_counters() const;
     bool is_connected() const;
+    /// True while a resource alarm keeps the broker from reading the connection.
+    bool is_blocked() const;
     /// The last read or write on the open connection; `time_point::min()` if there is none.
     time_point last_traffic_at() const;
     std::uint64_t loss_count() const { return loss_count_; }

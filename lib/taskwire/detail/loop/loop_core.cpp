@@ -77,10 +77,16 @@ void loop_core::send(const proto::encoded_method& method, reply_callback done, u
             is_outage(fault) && fault.reason && !client_->is_connected() && !client_->last_fault();
         if (is_interrupted && is_declaration(method.id) && attempt < declaration_attempt_max)
             return send(method, std::move(done), attempt + 1);
+        if (is_delayed_by_alarm(fault) && is_declaration(method.id))
+            return send(method, std::move(done), attempt);
         done(fault, reply);
         finish_step();
     };
     client_->request(method, 0, std::move(on_reply));
+}
+
+bool loop_core::is_delayed_by_alarm(const failure& fault) const {
+    return fault.code == errc::request_timed_out && client_->is_blocked();
 }
 
 void loop_core::publish(outgoing message, publish_callback done) {
@@ -107,18 +113,26 @@ void loop_core::consume(std::uint64_t number, consumer_request wanted,
         --consumer_count_;
         continue_closing();
     };
-    auto on_opened = [this, number, program](const failure& fault, auto core) {
+    add_step(std::bind_front(&loop_core::open_consumer, this, number, std::move(wanted),
+                             std::move(program)));
+}
+
+void loop_core::open_consumer(std::uint64_t number, const consumer_request& wanted,
+                              const loop_consumers::handlers& program) {
+    const auto on_opened = [this, number, wanted, program](const failure& fault,
+                                                           std::shared_ptr<consumer_core> core) {
+        if (is_delayed_by_alarm(fault))
+            return open_consumer(number, wanted, program);
         if (fault)
             program.on_end(fault);
         else
             consumers_.add(number, std::move(core), program);
         finish_step();
     };
-    add_step([this, wanted = std::move(wanted), on_opened]() mutable {
-        if (is_closing_)
-            return on_opened({errc::cancelled}, nullptr);
-        client_->open_consumer(std::move(wanted), 0, on_opened);
-    });
+    if (is_closing_)
+        on_opened({errc::cancelled}, nullptr);
+    else
+        client_->open_consumer(wanted, 0, on_opened);
 }
 
 void loop_core::cancel(std::uint64_t number) {
@@ -142,8 +156,7 @@ void loop_core::close(std::chrono::milliseconds drain_timeout) {
         if (stopped || client_->why_ended().get())
             return;
         if (!is_drained())
-            end_reason_ = failure_with(errc::request_timed_out,
-                                       "replies or confirms were missing after drain_timeout");
+            end_reason_ = timeout_of(*client_, "drain_timeout");
         client_->close(0, {});
     });
     continue_closing();

@@ -24,7 +24,7 @@ class loop_core {
     loop_core(const std::shared_ptr<client_thread>& thread, client_options options,
               const publisher_options& publishing);
 
-    kept_names& queue_names() { return client_->queue().records().names; }
+    const client_core& client() const { return *client_; }
     loop_consumers& consumers() { return consumers_; }
 
     /// Connects. Calls back when the client has ended, after the callbacks of all operations.
@@ -42,6 +42,9 @@ class loop_core {
     void add_step(callback<> step);
     void finish_step();
     void send(const proto::encoded_method& method, reply_callback done, unsigned attempt);
+    void open_consumer(std::uint64_t number, const consumer_request& wanted,
+                       const loop_consumers::handlers& program);
+    bool is_delayed_by_alarm(const failure& fault) const;
     bool is_drained() const;
     void continue_closing();
 

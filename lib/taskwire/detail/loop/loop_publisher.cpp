@@ -6,6 +6,15 @@ publish_outcome refused_outcome(const failure& reason) {
     return {publish_outcome::kind::refused, reason.code, describe(reason)};
 }
 
+failure timeout_of(const client_core& client, const std::string& option) {
+    auto text = option + " expired";
+    if (client.last_fault())
+        text += " without a connection: " + describe(client.last_fault());
+    else if (client.is_blocked())
+        text += " during a resource alarm";
+    return failure_with(errc::request_timed_out, text);
+}
+
 void loop_publisher::publish(outgoing message, std::uint64_t step_count, outcome_callback done) {
     if (held_.empty() && step_count <= done_step_count_ && has_channel())
         return publisher_->publish(std::move(message), 0, std::move(done));
@@ -70,9 +79,7 @@ void loop_publisher::watch_deadline() {
     timer_.async_wait([this](std::error_code stopped) {
         if (stopped)
             return;
-        const auto& outage = client_.last_fault();
-        refuse_held(now(), failure_with(errc::request_timed_out,
-                                        outage ? describe(outage) : "the message was not sent"));
+        refuse_held(now(), timeout_of(client_, "confirm_timeout"));
         watch_deadline();
     });
 }

@@ -67,16 +67,20 @@ client_options option_callbacks::adopt(client_options options) {
     post_to_loop(options.connect.on_blocked, loop);
     post_to_loop(options.connect.on_connected, loop);
     move_to_loop(options.connect.credentials_provider, loop);
-    move_to_loop(options.connect.dial, loop);
+    if (options.connect.dial.target<library_dial>() == nullptr) {
+        move_to_loop(options.connect.dial, loop);
+    } else {
+        host.run_dial = std::bind_front(&client_thread::post, &thread_);
+        host.make_dial_strand = [this] { return thread_.get_strand(); };
+    }
     return options;
 }
 
 void option_callbacks::fetch_credentials(callback_host::credentials_provider provider,
-                                         proto::credentials defaults,
+                                         const proto::credentials& defaults,
                                          callback_host::credentials_callback done) {
     credentials_waiters_.push_back(std::move(done));
-    thread_.loop.post([this, provider = std::move(provider),
-                       login = std::move(defaults)]() mutable {
+    thread_.loop.post([this, provider = std::move(provider), login = defaults]() mutable {
         const auto answer = [&](std::error_code fault) {
             thread_.post([this, fault, login] { credentials_waiters_.pop_front()(fault, login); });
         };

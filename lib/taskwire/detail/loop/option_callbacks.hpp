@@ -16,11 +16,12 @@ class option_callbacks {
     /// Moves the callbacks into the loop's queue, and returns options that refer to them there.
     client_options adopt(client_options options);
 
-    const callback_host host;
+    callback_host host;
 
   private:
     void fetch_credentials(callback_host::credentials_provider provider,
-                           proto::credentials defaults, callback_host::credentials_callback done);
+                           const proto::credentials& defaults,
+                           callback_host::credentials_callback done);
 
     client_thread& thread_;
     /// They own their connections, so they stay on the client's thread.

@@ -6,6 +6,7 @@
 #include <asio/execution_context.hpp>
 #include <asio/steady_timer.hpp>
 
+#include <taskwire/detail/callback_host.hpp>
 #include <taskwire/detail/test_broker/shared_server.hpp>
 #include <taskwire/dial.hpp>
 
@@ -98,9 +99,9 @@ class memory_stream {
 } // namespace
 
 std::function<void(const dial_attempt&)> dial_in_memory(std::shared_ptr<shared_server> broker) {
-    return [broker = std::move(broker)](const dial_attempt& attempt) {
+    return library_dial{[broker = std::move(broker)](const dial_attempt& attempt) {
         attempt.connected(std::make_shared<memory_stream>(broker, attempt.get_executor()));
-    };
+    }};
 }
 
 } // namespace taskwire::detail::test_broker

@@ -29,7 +29,8 @@ class shared_server {
         changed_.notify_all();
     }
 
-    /// Checks a condition after each change, without the lock. False after the timeout.
+    /// Checks a condition after each change, without the lock. False after the timeout. It also
+    /// checks each millisecond, for a condition that runs an event loop.
     bool wait_until(const std::function<bool()>& condition, milliseconds timeout) {
         const auto deadline = std::chrono::steady_clock::now() + timeout;
         for (;;) {
@@ -39,7 +40,7 @@ class shared_server {
             if (std::chrono::steady_clock::now() >= deadline)
                 return false;
             std::unique_lock lock{mutex_};
-            changed_.wait_until(lock, deadline, [&] { return revision_ != checked; });
+            changed_.wait_for(lock, milliseconds{1}, [&] { return revision_ != checked; });
         }
     }
 

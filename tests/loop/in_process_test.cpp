@@ -1,5 +1,4 @@
 #include <set>
-#include <thread>
 
 #include <taskwire/loop_client.hpp>
 #include <taskwire/testing.hpp>
@@ -7,6 +6,35 @@
 #include "../blocking/support.hpp"
 
 namespace taskwire::test {
+
+TEST_CASE("a loop_client reaches the test broker without dispatch") {
+    testing::broker broker;
+    broker.declare_queue("jobs");
+    loop_client client{broker.options()};
+    client.publish({.routing_key = "jobs"}, {}, "body");
+    CHECK_NOTHROW(broker.wait_for_messages("jobs"));
+}
+
+TEST_CASE("queue_name follows a server-named queue through a reconnect") {
+    testing::broker broker;
+    std::vector<std::string> names;
+    bool is_recovered = false;
+    auto options = broker.options();
+    options.on_event = [&](const any_client_event& event) {
+        is_recovered = std::holds_alternative<client_event::recovered>(event);
+    };
+    loop_client client{options};
+    client.request(spec::queue::declare{.exclusive = true}, [&](const failure&, const auto& reply) {
+        names.emplace_back(reply->queue);
+        broker.drop_connections();
+    });
+    broker.wait_until([&] { return !client.dispatch() && is_recovered; });
+    client.queue_name(names[0], [&](const failure&, const auto& name) { names.push_back(name); });
+    broker.wait_until([&] { return !client.dispatch() && names.size() == 2; });
+    CHECK_FALSE(broker.has_queue(names[0]));
+    CHECK(broker.has_queue(names[1]));
+    CHECK(says(thrown_by([&] { return client.consume("", {}, [](const delivery&) {}); }), "reply"));
+}
 
 TEST_CASE("a relay needs no restart and loses nothing, wherever the connection is lost") {
     const auto result = testing::sweep([](testing::broker& broker) {
@@ -24,12 +52,12 @@ TEST_CASE("a relay needs no restart and loses nothing, wherever the connection i
                                client.ack(id);
                            });
         });
-        while (!client.is_closed()) {
+        broker.wait_until([&] {
             client.dispatch();
             if (broker.is_drained("inbox"))
                 client.close();
-            std::this_thread::yield();
-        }
+            return client.is_closed();
+        });
         const auto copies = broker.bodies("outbox");
         return std::set(copies.begin(), copies.end()).size() == 2;
     });
