@@ -43,6 +43,8 @@ TEST_CASE_FIXTURE(site, "inequivalent and invalid declarations are refused") {
         refusal(declare{.queue = queue, .durable = true, .auto_delete = true, .arguments = same}) ==
         reply_code::precondition_failed);
     CHECK(refusal(declare{.queue = queue, .exclusive = true}) == reply_code::resource_locked);
+    CHECK(refusal(declare{.queue = new_queue({{"x-queue-mode", "lazy"}}), .durable = true}) ==
+          reply_code::precondition_failed);
     CHECK(refusal(declare{.queue = "amq.mine", .durable = true}) == reply_code::access_refused);
 
     const table quorum{{"x-queue-type", "quorum"}};
@@ -51,7 +53,11 @@ TEST_CASE_FIXTURE(site, "inequivalent and invalid declarations are refused") {
     for (const table& invalid :
          {table{{"x-message-ttl", -1}}, table{{"x-max-length", "5"}}, table{{"x-expires", 0}},
           table{{"x-delivery-limit", 1}}, table{{"x-dead-letter-routing-key", "key"}},
-          table{quorum}.append("x-max-priority", 5)}) {
+          table{quorum}.append("x-max-priority", 5), table{quorum}.append("x-queue-mode", "lazy"),
+          table{{"x-dead-letter-strategy", "at-least-once"}},
+          table{quorum}.append("x-dead-letter-strategy", "at_least_once"),
+          table{quorum}.append("x-queue-leader-locator", "near"), table{{"x-queue-version", 3}},
+          table{{"x-quorum-initial-group-size", 3}}}) {
         INFO((*invalid.view().begin()).name);
         CHECK(thrown_by([&] { return new_queue(invalid); }).code() ==
               reply_code::precondition_failed);

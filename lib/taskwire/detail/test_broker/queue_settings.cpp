@@ -1,18 +1,13 @@
 #include <taskwire/detail/test_broker/queue_settings.hpp>
 
 #include <algorithm>
-#include <array>
+#include <initializer_list>
 
 #include <taskwire/detail/test_broker/message.hpp>
 #include <taskwire/detail/test_broker/refusal.hpp>
 
 namespace taskwire::detail::test_broker {
 namespace {
-
-/// These concern only storage and clusters, so the test broker accepts and ignores them.
-constexpr auto ignored_arguments = std::to_array<std::string_view>(
-    {"x-consumer-disconnected-timeout", "x-dead-letter-strategy", "x-queue-leader-locator",
-     "x-queue-mode", "x-queue-version", "x-quorum-initial-group-size"});
 
 template <class Visitor>
 void for_each_argument(Visitor visit) {
@@ -25,6 +20,12 @@ void for_each_argument(Visitor visit) {
     visit("x-max-length", &queue_settings::max_length);
     visit("x-max-priority", &queue_settings::max_priority);
     visit("x-delivery-limit", &queue_settings::delivery_limit);
+    visit("x-consumer-disconnected-timeout", &queue_settings::disconnected_timeout);
+    visit("x-dead-letter-strategy", &queue_settings::dead_letter_strategy);
+    visit("x-queue-leader-locator", &queue_settings::leader_locator);
+    visit("x-queue-mode", &queue_settings::mode);
+    visit("x-queue-version", &queue_settings::version);
+    visit("x-quorum-initial-group-size", &queue_settings::group_size);
 }
 
 void require_valid(bool is_valid, std::string_view argument) {
@@ -37,8 +38,12 @@ bool is_valid_time(std::optional<milliseconds> time, milliseconds minimum) {
     return !time || (*time >= minimum && *time <= time_to_live_max);
 }
 
+bool is_among(std::string_view value, std::initializer_list<std::string_view> choices) {
+    return std::ranges::count(choices, value) != 0;
+}
+
 void read_argument(queue_settings& settings, const field& argument) {
-    bool is_known = std::ranges::count(ignored_arguments, argument.name) != 0;
+    bool is_known = false;
     for_each_argument(
         [&]<class Value>(std::string_view name, std::optional<Value> queue_settings::* member) {
             if (name != argument.name)
@@ -67,6 +72,18 @@ queue_settings::queue_settings(const spec::queue::declare& method)
     require_valid(!dead_letter_routing_key || dead_letter_exchange, "x-dead-letter-routing-key");
     require_valid(!delivery_limit || is_quorum(), "x-delivery-limit");
     require_valid(!max_priority || !is_quorum(), "x-max-priority");
+    require_valid(
+        !dead_letter_strategy ||
+            (is_quorum() && is_among(*dead_letter_strategy, {"at-most-once", "at-least-once"})),
+        "x-dead-letter-strategy");
+    require_valid(!leader_locator ||
+                      is_among(*leader_locator, {"client-local", "balanced", "random",
+                                                 "least-leaders", "min-masters"}),
+                  "x-queue-leader-locator");
+    require_valid(!mode || (!is_quorum() && is_among(*mode, {"default", "lazy"})), "x-queue-mode");
+    require_valid(!version || (!is_quorum() && version == 2), "x-queue-version");
+    require_valid(!group_size || is_quorum(), "x-quorum-initial-group-size");
+    require_valid(!disconnected_timeout || is_quorum(), "x-consumer-disconnected-timeout");
     if (is_quorum() && (!is_durable || is_auto_delete || method.queue.empty()))
         throw refusal{reply_code::precondition_failed,
                       "a quorum queue must be named and durable, and not exclusive or auto-delete"};

@@ -32,6 +32,14 @@ struct queue_settings {
     std::optional<std::size_t> max_length;
     std::optional<std::uint8_t> max_priority;
     std::optional<std::int64_t> delivery_limit;
+
+    // These concern only storage and clusters, so they are checked but have no effect.
+    std::optional<std::chrono::milliseconds> disconnected_timeout;
+    std::optional<std::string> dead_letter_strategy;
+    std::optional<std::string> leader_locator;
+    std::optional<std::string> mode;
+    std::optional<int> version;
+    std::optional<unsigned> group_size;
 };
 
 } // namespace taskwire::detail::test_broker
