@@ -25,7 +25,10 @@ TEST_CASE_FIXTURE(site, "declare, get, purge and delete count the ready messages
     CHECK(first.message_count == 2);
     CHECK(client.request(spec::queue::purge{queue})->message_count == 2);
     client.reject(first.message, true);
-    CHECK(drain(queue) == texts{"a"});
+    // The next request can take another channel and overtake the rejection, so wait for its effect.
+    const auto consumer = client.open_consumer(queue, {.no_ack = true});
+    CHECK(take(consumer).body() == "a");
+    consumer.cancel();
     fill(queue, {"d"});
     CHECK(refusal(spec::queue::delete_{.queue = queue, .if_empty = true}) ==
           reply_code::precondition_failed);
