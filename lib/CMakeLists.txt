@@ -1,6 +1,6 @@
 # taskwire::client, the protocol on sockets: proto + Asio + OpenSSL.
 find_package(Threads REQUIRED)
-find_package(OpenSSL REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
 
 set(client_sources
     taskwire/asio.cpp
@@ -52,6 +52,7 @@ set(client_sources
     taskwire/detail/tls_context.cpp
     taskwire/detail/tls_failure.cpp
     taskwire/detail/tls_stream.cpp
+    taskwire/detail/trust_store.cpp
 )
 set(task_format_sources
     taskwire/detail/task_format/broker_version.cpp
@@ -88,6 +89,10 @@ set_target_properties(taskwire_client PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(part IN ITEMS client task_format reply work_queue loop)
     set_source_files_properties(${${part}_sources} PROPERTIES UNITY_GROUP ${part})
 endforeach()
+if(WIN32)
+    target_sources(taskwire_client PRIVATE taskwire/detail/windows_roots.cpp)
+    target_link_libraries(taskwire_client PUBLIC crypt32)
+endif()
 add_library(taskwire::client ALIAS taskwire_client)
 set_target_properties(taskwire_client PROPERTIES EXPORT_NAME client POSITION_INDEPENDENT_CODE ON)
 target_compile_features(taskwire_client PUBLIC cxx_std_20)

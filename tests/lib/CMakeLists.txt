@@ -37,6 +37,10 @@ add_executable(client_test
     turn_test.cpp
 )
 target_link_libraries(client_test PRIVATE taskwire_test_main taskwire_scripted_server)
+if(WIN32)
+    target_sources(client_test PRIVATE windows_store.cpp)
+    set_source_files_properties(windows_store.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
 # All together would take over a minute to compile, and overflow an object file of MinGW.
 set_target_properties(client_test PROPERTIES UNITY_BUILD_BATCH_SIZE 7)
 

@@ -7,6 +7,7 @@
 #include <taskwire/client.hpp>
 
 #include "tls_client.hpp"
+#include "windows_store.hpp"
 
 /// Which certificates client and server accept.
 using namespace taskwire;
@@ -41,6 +42,15 @@ attempt try_to_connect(const tls_identity& as, connect_options options) {
     }
     CHECK(client.ended());
     return result;
+}
+
+/// The error text for a server whose issuer these options do not trust.
+std::string distrust_of(const tls_options& tls) {
+    auto options = secure_options(0);
+    options.tls = tls;
+    const auto result = try_to_connect(tls_identity{"stranger"}, options);
+    CHECK(result.code == errc::certificate_untrusted);
+    return result.text;
 }
 
 } // namespace
@@ -139,7 +149,51 @@ TEST_SUITE("tls") {
         CHECK(!try_to_connect(tls_identity{}, options).code);
     }
 
-#if defined(__linux__)
+    TEST_CASE("the error says if the options name no trusted certificate") {
+        const std::string hint = "; no trusted certificates were found in '";
+        for (const auto& directory : {certificate_path("."), certificate_path("missing")})
+            CHECK(contains(distrust_of({.ca_directory = directory}), hint + directory));
+        CHECK(contains(distrust_of({.ca_file = certificate_path("crl.pem")}), hint));
+        CHECK(!contains(distrust_of({.ca_file = certificate_path("ca.pem")}), hint));
+        CHECK(!contains(distrust_of({.ca_directory = certificate_path("hashed")}), hint));
+    }
+
+#if defined(_WIN32)
+    // It changes the machine's certificate store, so it runs only on request.
+    TEST_CASE("the Windows certificate store decides" *
+              doctest::skip(std::getenv("TASKWIRE_TEST_WINDOWS_STORE") == nullptr)) {
+        auto options = secure_options(0);
+        const auto authority = std::exchange(options.tls.ca_file, "");
+        const auto verdict = [&] { return try_to_connect(tls_identity{}, options).code; };
+        REQUIRE(verdict() == errc::certificate_untrusted);
+        SUBCASE("a root is trusted, unless it is also among the untrusted certificates") {
+            const stored_certificate root{L"Root", authority};
+            CHECK(!verdict());
+            const stored_certificate ban{L"Disallowed", authority};
+            CHECK(verdict() == errc::certificate_untrusted);
+        }
+        SUBCASE("a root for servers is trusted, unless a CA file replaces the store") {
+            const stored_certificate root{L"Root", authority, "1.3.6.1.5.5.7.3.1"};
+            CHECK(!verdict());
+            options.tls.ca_file = certificate_path("other-ca.pem");
+            CHECK(verdict() == errc::certificate_untrusted);
+        }
+        SUBCASE("a root for code signing is not") {
+            const stored_certificate root{L"Root", authority, "1.3.6.1.5.5.7.3.3"};
+            CHECK(verdict() == errc::certificate_untrusted);
+        }
+    }
+#else
+    TEST_CASE("the error says if the environment names no trusted certificate") {
+        ::setenv("SSL_CERT_FILE", "/nowhere", 1);
+        ::setenv("SSL_CERT_DIR", "/nowhere", 1);
+        CHECK(contains(distrust_of({}), "no trusted certificates were found in SSL_CERT_FILE"));
+        ::setenv("SSL_CERT_DIR", ("/nowhere:" + certificate_path("hashed")).c_str(), 1);
+        CHECK(!contains(distrust_of({}), "no trusted certificates"));
+        ::unsetenv("SSL_CERT_FILE");
+        ::unsetenv("SSL_CERT_DIR");
+    }
+
     TEST_CASE("without a file of authorities the system's count") {
         auto options = secure_options(0);
         options.tls.ca_file.clear();

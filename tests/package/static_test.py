@@ -102,8 +102,9 @@ class Static(PackageCase):
         for target in ("bare", "slim"):
             with self.subTest(target):
                 root, settings = self.build_image(target)
-                self.assertIn("--cacert", run(*inside(root), BIN + "taskwire-producer", "-u", self.tls_url,
-                                              "q", "task", expect=69))
+                error = run(*inside(root), BIN + "taskwire-producer", "-u", self.tls_url, "q", "task", expect=69)
+                self.assertIn("no trusted certificates were found", error)
+                self.assertIn("--cacert", error)
                 put(root, "/ca.pem", self.authority)
                 self.work_and_drain(root, settings, "-u", self.tls_url, "--cacert", "/ca.pem")
 

@@ -21,7 +21,7 @@ Makes in DIR, as NAME.pem with its key NAME.key:
   client           of taskwire-client; client-encrypted.key is its key, passphrase "let me in"
   client-expired, client-stranger
 
-and crl.pem, the revocation list of ca.
+and crl.pem, the revocation list of ca, and the folder hashed, which has ca under its hash.
 END
 }
 
@@ -60,14 +60,15 @@ make_ca() { # make_ca NAME
 }
 
 day() { # day OFFSET: as a certificate writes it
-    date -u -d "$1 days" +%y%m%d%H%M%SZ
+    local time=$(($(date +%s) + $1 * 86400)) format=+%y%m%d%H%M%SZ
+    date -u -d "@$time" "$format" 2>/dev/null || date -u -r "$time" "$format" # GNU's, or macOS's
 }
 
 request() { # request NAME COMMON-NAME SAN USAGE
     local -a san=()
     [[ ! $3 ]] || san=(-addext "subjectAltName=$3")
     make_key "$1"
-    openssl req -new -key "$dir/$1.key" -subj "/CN=$2" "${san[@]}" \
+    openssl req -new -key "$dir/$1.key" -subj "/CN=$2" ${san[@]+"${san[@]}"} \
         -addext "extendedKeyUsage=$4" -out "$dir/$1.csr"
 }
 
@@ -110,12 +111,18 @@ make_all() {
         -out "$dir/client-encrypted.key"
     openssl ca -config "$dir/ca.conf" -revoke "$dir/revoked.pem"
     openssl ca -config "$dir/ca.conf" -gencrl -out "$dir/crl.pem"
+    mkdir -p "$dir/hashed"
+    cp "$dir/ca.pem" "$dir/hashed/$(openssl x509 -noout -hash -in "$dir/ca.pem").0"
 }
 
 main() {
     [[ ${1:-} && $1 != -* ]] || { usage && exit 64; }
     mkdir -p "$1"
     dir=$(cd "$1" && pwd)
+    if command -v cygpath >/dev/null; then # Git's bash on Windows, whose openssl is a native program
+        dir=$(cygpath -m "$dir")
+        export MSYS2_ARG_CONV_EXCL=/CN=
+    fi
     # Delete old files first: a certificate of an old authority causes confusing failures.
     find "$dir" -maxdepth 1 -type f \( -name '*.pem' -o -name '*.key' -o -name '*.csr' \
         -o -name '*.conf' -o -name '*.index*' \) -delete

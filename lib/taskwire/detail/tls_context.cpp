@@ -1,9 +1,6 @@
 #include <taskwire/detail/tls_context.hpp>
 
 #include <algorithm>
-#include <array>
-#include <cstdlib>
-#include <fstream>
 #include <memory>
 
 #include <openssl/crypto.h>
@@ -11,6 +8,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 
+#include <taskwire/detail/trust_store.hpp>
 #include <taskwire/error.hpp>
 
 namespace taskwire::detail {
@@ -58,30 +56,6 @@ int give_passphrase(char* to, int size, int, void* source) {
     return static_cast<int>(passphrase.size());
 }
 
-/// OpenSSL knows the store of the system that it was built for; a static program may run on
-/// another. Returns null if OpenSSL's own is there, or the user has chosen one: see openssl-env(7).
-/// Source of the places: Go, crypto/x509/root_linux.go.
-const char* find_foreign_store() {
-#if defined(_WIN32)
-    return nullptr; // any user may create these paths there
-#else
-    constexpr std::array bundles{
-        "/etc/ssl/certs/ca-certificates.crt",                // Debian, Alpine
-        "/etc/pki/tls/certs/ca-bundle.crt",                  // Fedora
-        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", // RHEL
-        "/etc/ssl/ca-bundle.pem",                            // SUSE
-        "/etc/ssl/cert.pem",                                 // Alpine
-    };
-    const auto is_there = [](const char* path) { return std::ifstream(path).is_open(); };
-    if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
-        std::getenv(X509_get_default_cert_dir_env()) != nullptr ||
-        is_there(X509_get_default_cert_file()))
-        return nullptr;
-    const auto* found = std::ranges::find_if(bundles, is_there);
-    return found == bundles.end() ? nullptr : *found;
-#endif
-}
-
 /// PEM text, or else the file that has it.
 struct pem_source {
     const std::string& text;
@@ -117,11 +91,8 @@ bool trust_all(SSL_CTX* context, const pem_source& authorities) {
 diagnosis trust(SSL_CTX* context, const tls_options& options) {
     const pem_source authorities{options.ca_pem, options.ca_file, "ca_pem"};
     if (authorities.empty() && options.ca_directory.empty()) {
-        if (SSL_CTX_set_default_verify_paths(context) != 1)
+        if (!load_system_certificates(SSL_CTX_get_cert_store(context)))
             return refused("cannot use the system's trust store");
-        if (const char* bundle = find_foreign_store();
-            bundle != nullptr && SSL_CTX_load_verify_locations(context, bundle, nullptr) != 1)
-            ERR_clear_error(); // as with OpenSSL's own: the handshake tells who is not trusted
         return {};
     }
     if (!authorities.empty() && !trust_all(context, authorities))

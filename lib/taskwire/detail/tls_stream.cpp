@@ -10,6 +10,7 @@
 #include <taskwire/detail/stream.hpp>
 #include <taskwire/detail/tls_context.hpp>
 #include <taskwire/detail/tls_failure.hpp>
+#include <taskwire/detail/trust_store.hpp>
 #include <taskwire/error.hpp>
 
 namespace taskwire::detail {
@@ -91,10 +92,15 @@ std::shared_ptr<tls_stream> tls_stream::create(tcp_socket socket, const tls_opti
         made->layer.set_verify_mode(asio::ssl::verify_none);
     } else {
         made->layer.set_verify_mode(asio::ssl::verify_peer);
+        auto* store = SSL_CTX_get_cert_store(made->context.native_handle());
         made->layer.set_verify_callback(
-            [to = &made->verification](bool accepted, asio::ssl::verify_context& chain) {
-                if (!accepted)
+            [to = &made->verification, hint = describe_empty_store(store, options)](
+                bool accepted, asio::ssl::verify_context& chain) {
+                if (!accepted) {
                     *to = describe_verification(chain.native_handle());
+                    if (!hint.empty())
+                        to->text += "; " + hint;
+                }
                 return accepted;
             });
     }
