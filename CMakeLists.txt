@@ -1,10 +1,10 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(taskwire VERSION 0.4.0 LANGUAGES CXX
     DESCRIPTION "AMQP 0-9-1 client for RabbitMQ work queues")
 
 # The libraries are for Windows and macOS, too; the tools and their packages are not.
 set(top_level_on_linux OFF)
-if(PROJECT_IS_TOP_LEVEL AND LINUX)
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
     set(top_level_on_linux ON)
 endif()
 
@@ -27,6 +27,7 @@ endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/lib/cmake)
 include(GNUInstallDirs)
+include(TaskwireCompiler)
 include(TaskwireBuild)
 if(TASKWIRE_BUILD_TESTS)
     set(CMAKE_EXPORT_COMPILE_COMMANDS ON) # for clang-tidy

@@ -20,6 +20,10 @@ endif()
 if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     target_compile_options(taskwire_build INTERFACE -Wno-subobject-linkage)
 endif()
+# On ARM, GCC prints a note wherever its calling convention differs from that of GCC 6 or 9.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    target_compile_options(taskwire_build INTERFACE -Wno-psabi)
+endif()
 # At -O3, GCC 12 falsely reports an overlap in "x" + std::string (GCC bugs 105329 and 105651).
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^12[.]")
     target_compile_options(taskwire_build INTERFACE $<$<CONFIG:Release>:-Wno-restrict>)

@@ -35,3 +35,23 @@ const category_keeper categories_kept;
 
 } // namespace
 } // namespace taskwire::detail
+
+// Except on x86, Asio 1.22 keeps its per-thread state under keys that static objects create and
+// delete. These must outlive a global client too. As inline variables they share their guards with
+// the instantiations in other sources, so only this earlier initialisation runs.
+#if defined(__GNUC__) && !defined(ASIO_HAS_THREAD_KEYWORD_EXTENSION) &&                            \
+    !defined(BOOST_ASIO_HAS_THREAD_KEYWORD_EXTENSION)
+namespace {
+using running_threads =
+    asio::detail::call_stack<asio::detail::thread_context, asio::detail::thread_info_base>;
+using running_strands =
+    asio::detail::call_stack<asio::detail::strand_executor_service::strand_impl>;
+} // namespace
+
+template <>
+[[gnu::init_priority(101)]] inline asio::detail::tss_ptr<running_threads::context>
+    running_threads::top_{};
+template <>
+[[gnu::init_priority(101)]] inline asio::detail::tss_ptr<running_strands::context>
+    running_strands::top_{};
+#endif

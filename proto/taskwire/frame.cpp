@@ -19,7 +19,8 @@ frame_scan scan_frame(std::string_view bytes, const frame_limits& limits) {
     const std::size_t payload_size = load<std::uint32_t>(bytes.data() + 3);
     const auto limit =
         type == spec::frame_body ? limits.body_payload_max : limits.other_payload_max;
-    if (payload_size > limit) {
+    // On 32 bits, the size of the whole frame can overflow.
+    if (payload_size > limit || payload_size > SIZE_MAX - frame_overhead) {
         result.fault = errc::frame_too_large;
         return result;
     }

@@ -3,6 +3,12 @@
 #include "server.hpp"
 #include "support.hpp"
 
+#if defined(_WIN32) // its headers define and use these macros, so they must be read first
+#include <taskwire/dial.hpp>
+#undef near
+#undef far
+#endif
+
 namespace taskwire::test {
 
 namespace basic = spec::basic;

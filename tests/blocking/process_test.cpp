@@ -236,7 +236,8 @@ TEST_CASE("std::exit stops a client's threads before it destroys the error categ
     });
     auto far = listener.accept();
     far.open();
-    REQUIRE(WIFSTOPPED(status_of(child, WUNTRACED)));
+    const int status = status_of(child, WUNTRACED);
+    REQUIRE(WIFSTOPPED(status));
     SUBCASE("so that no callback runs") {
         far.hang_up();
         ::kill(child, SIGCONT);
@@ -370,6 +371,8 @@ TEST_CASE("an inherited handle throws when it is used, but not when it is destro
     CHECK(consumer.next().has_value());
 }
 
+// With libc++, cancellation crashes any program: glibc's unwinder does not match LLVM's.
+#if !defined(_LIBCPP_VERSION)
 TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none along") {
     played with{no_deputy};
     const auto consumer = with.open_consumer();
@@ -385,6 +388,7 @@ TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none a
     with.deliver(2, "second");
     CHECK(consumer.next_within(20s).value().body() == "second");
 }
+#endif
 
 TEST_SUITE_END();
 

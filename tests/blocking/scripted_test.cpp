@@ -1,3 +1,4 @@
+#include <atomic>
 #include <thread>
 
 #include <taskwire/dial.hpp>
@@ -198,12 +199,14 @@ TEST_CASE("a server-named queue tells its present name") {
 
 TEST_CASE("the connection is served while calls never have to wait") {
     played with{{.linger = 200ms}};
-    const std::jthread busy{[&](const std::stop_token& stop) {
-        while (!stop.stop_requested())
+    std::atomic<bool> is_done{false};
+    const auto busy = aside([&] {
+        while (!is_done)
             with.near->ack({});
-    }};
-    with.far.send(0, spec::connection::close{320, "going down"});
+    });
+    CHECK_NOTHROW(with.far.send(0, spec::connection::close{320, "going down"}));
     CHECK_NOTHROW(with.far.expect<spec::connection::close_ok>());
+    is_done = true;
 }
 
 TEST_CASE("a stop ends the wait for deliveries, and nothing else") {
@@ -243,11 +246,12 @@ TEST_CASE("the program's own signals end no call") {
     struct sigaction without_restart{};
     without_restart.sa_handler = [](int) {};
     ::sigaction(SIGUSR2, &without_restart, nullptr);
-    std::jthread caller{[&] { CHECK(publisher.publish({}, {}, "m").confirmed()); }};
+    std::thread caller{[&] { CHECK(publisher.publish({}, {}, "m").confirmed()); }};
     with.far.expect_message();
     for (int i = 0; i < 100; ++i)
         ::pthread_kill(caller.native_handle(), SIGUSR2);
     with.far.send(1, basic::ack{1});
+    caller.join();
 }
 
 TEST_CASE("a signal that stops lets the program's system calls go on") {
@@ -311,6 +315,13 @@ TEST_CASE("a slow callback holds up no call") {
 
 TEST_CASE("a dial may block, or be a coroutine") {
     using asio::ip::tcp;
+#if defined(_WIN32) // Wine 8 cannot detach a socket from its completion port
+    asio::io_context context;
+    detail::asio_error refusal;
+    ::closesocket(tcp::socket{context, tcp::v4()}.release(refusal));
+    if (refusal == asio::error::operation_not_supported)
+        return;
+#endif
     client_options options;
     SUBCASE("blocking") {
         options.connect.dial = [](const dial_attempt& attempt) {

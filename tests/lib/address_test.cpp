@@ -1,6 +1,8 @@
 #include <doctest/doctest.h>
 
+#if defined(__linux__)
 #include <pthread.h>
+#endif
 
 #include <algorithm>
 #include <filesystem>
@@ -41,7 +43,7 @@ class no_further_thread {
         ::pthread_getattr_default_np(&normal_);
         pthread_attr_t huge;
         ::pthread_attr_init(&huge);
-        ::pthread_attr_setstacksize(&huge, std::size_t{1} << 47U);
+        ::pthread_attr_setstacksize(&huge, SIZE_MAX / 16 * 15);
         ::pthread_setattr_default_np(&huge);
         ::pthread_attr_destroy(&huge);
     }

@@ -13,7 +13,7 @@
 
 #include <cerrno>
 
-/// Where Winsock differs from the sockets of Linux, as far as the tests' server goes.
+/// Where the sockets of Linux, macOS and Windows differ, as far as the tests' server goes.
 namespace taskwire::test::sockets {
 
 #if defined(_WIN32)
@@ -59,6 +59,21 @@ inline bool is_inherited(int socket) {
 
 using length = size_t;
 inline constexpr int no_signal = MSG_NOSIGNAL;
+
+#if defined(__APPLE__)
+inline constexpr short hang_up = POLLHUP;
+
+inline int close_on_exec(int socket) {
+    ::fcntl(socket, F_SETFD, FD_CLOEXEC);
+    return socket;
+}
+inline int open() {
+    return close_on_exec(::socket(AF_INET, SOCK_STREAM, 0));
+}
+inline int accept(int from) {
+    return close_on_exec(::accept(from, nullptr, nullptr));
+}
+#else
 inline constexpr short hang_up = POLLRDHUP;
 
 inline int open() {
@@ -67,6 +82,8 @@ inline int open() {
 inline int accept(int from) {
     return ::accept4(from, nullptr, nullptr, SOCK_CLOEXEC);
 }
+#endif
+
 inline void close(int socket) {
     ::close(socket);
 }

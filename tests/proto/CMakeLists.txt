@@ -30,8 +30,8 @@ taskwire_proto_test(window publish_window_test.cpp publish_loss_test.cpp
 taskwire_proto_test(walk walk_test.cpp)
 taskwire_proto_test(allocation allocation_test.cpp ../support/allocations.cpp)
 
-# Sanitizers and Windows bring symbols of their own.
-if(NOT TASKWIRE_SANITIZE AND NOT WIN32)
+# Sanitizers and other systems bring symbols of their own.
+if(NOT TASKWIRE_SANITIZE AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
     taskwire_add_test(proto-boundary fast COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/boundary_test.sh
         $<TARGET_FILE:taskwire_proto> ${CMAKE_NM})
 endif()

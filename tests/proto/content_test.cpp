@@ -78,7 +78,7 @@ TEST_CASE("other channels and channel 0 may speak between the frames of a messag
 TEST_CASE("large bodies in many frames") {
     const std::string large(100'000, 'x');
     std::string bytes = message(1, to_a, large);
-    for (std::uint64_t tag = 2; tag < 5; ++tag)
+    for (std::size_t tag = 2; tag < 5; ++tag)
         bytes += message(1, deliver{"a", tag, false, "", "q"}, std::string(tag, 'y'));
     const auto talk =
         open_channel(4096)
@@ -129,6 +129,17 @@ TEST_CASE("a body above message_size_max costs its channel, not the connection")
         .server(method(1, to_a) + header(1, std::uint64_t{1} << 62U))
         .expect("1 channel.close reply_code=311 ...")
         .replay();
+}
+
+TEST_CASE("without a limit, a body above 4 GiB is refused on 32 bits and awaited on 64") {
+    proto::connection_options options;
+    options.message_size_max = SIZE_MAX;
+    auto conversation = open_channel(options, 4096);
+    // Cut to 32 bits, this size would make the first byte a whole message.
+    conversation.server(method(1, to_a) + header(1, (std::uint64_t{1} << 32U) + 1) + body(1, "x"));
+    if constexpr (sizeof(std::size_t) == 4)
+        conversation.expect("1 channel.close reply_code=311 ...");
+    conversation.replay();
 }
 
 TEST_CASE("headers nest as deep as table_depth_max; what is deeper comes as bytes") {

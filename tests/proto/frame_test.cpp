@@ -67,9 +67,10 @@ TEST_CASE("sizes are checked before anything waits for the payload") {
 TEST_CASE("the largest size does not overflow") {
     const frame_limits none{.body_payload_max = 0xffff'ffff, .other_payload_max = 0xffff'ffff};
     const auto scan = scan_frame("\x03\x00\x01\xff\xff\xff\xff"sv, none);
-    CHECK(scan.fault == errc{});
+    constexpr bool fits = sizeof(std::size_t) > 4;
+    CHECK(scan.fault == (fits ? errc{} : errc::frame_too_large));
     CHECK_FALSE(scan.complete);
-    CHECK(scan.size == 0x1'0000'0007U);
+    CHECK(scan.size == (fits ? 0x1'0000'0007U : 0U));
 }
 
 TEST_CASE("a wrong frame end is a fault") {

@@ -1,8 +1,11 @@
 #include <taskwire/table.hpp>
 
 #include <doctest/doctest.h>
-#include <pthread.h>
 #include <support/frames.hpp>
+
+#if !defined(_WIN32)
+#include <pthread.h>
+#endif
 
 #include <string>
 #include <string_view>
@@ -45,6 +48,9 @@ TEST_CASE("the depth is the caller's choice") {
 
 TEST_CASE("26,000 nested arrays end in an error on a stack of 256 KiB") {
     std::error_code fault;
+#if defined(_WIN32)
+    parse_deep(&fault); // on the main stack: there are no POSIX threads
+#else
     pthread_attr_t small{};
     REQUIRE(pthread_attr_init(&small) == 0);
     REQUIRE(pthread_attr_setstacksize(&small, std::size_t{256} * 1024) == 0);
@@ -52,5 +58,6 @@ TEST_CASE("26,000 nested arrays end in an error on a stack of 256 KiB") {
     REQUIRE(pthread_create(&thread, &small, parse_deep, &fault) == 0);
     REQUIRE(pthread_join(thread, nullptr) == 0);
     pthread_attr_destroy(&small);
+#endif
     CHECK(fault == errc::table_too_deep);
 }

@@ -5,9 +5,13 @@ target_link_libraries(taskwire_test_main PUBLIC doctest::doctest taskwire_build)
 target_include_directories(taskwire_test_main PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/..)
 # Otherwise doctest declares std::ostream itself and printing a std::error_code does not compile.
 target_compile_definitions(taskwire_test_main PUBLIC DOCTEST_CONFIG_USE_STD_HEADERS)
+# From clang 22 on, doctest would name test cases by their lines, which collide in a unity build.
+target_compile_definitions(taskwire_test_main PUBLIC
+    $<$<CXX_COMPILER_ID:Clang,AppleClang>:DOCTEST_COUNTER=__COUNTER__>)
 
+find_program(TASKWIRE_BASH bash REQUIRED) # Windows does not run a script by its name
 taskwire_add_test(certificates fast
-    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/certificates.sh ${certificates_dir}
+    COMMAND ${TASKWIRE_BASH} ${CMAKE_CURRENT_SOURCE_DIR}/certificates.sh ${certificates_dir}
     PROPERTIES FIXTURES_SETUP certificates)
 
 # taskwire_test_support: frames as a server sends them, text of frames and events, scripts.

@@ -1,6 +1,10 @@
 #include <support/allocations.hpp>
 
+#if defined(__APPLE__)
+#include <malloc/malloc.h>
+#else
 #include <malloc.h>
+#endif
 
 #include <atomic>
 #include <cstdlib>
@@ -18,6 +22,10 @@ std::atomic<std::size_t> size_max{static_cast<std::size_t>(-1)};
 #if defined(_WIN32)
 std::size_t malloc_usable_size(void* place) {
     return _msize(place);
+}
+#elif defined(__APPLE__)
+std::size_t malloc_usable_size(void* place) {
+    return malloc_size(place);
 }
 #endif
 

@@ -15,7 +15,8 @@ taskwire_add_test(testing.page fast
         -P ${CMAKE_CURRENT_SOURCE_DIR}/page_test.cmake)
 if(NOT WIN32)
     taskwire_add_test(testing.abort fast
-        COMMAND sh -c [["$0" --no-skip --test-suite=abort || echo "status $?"]] $<TARGET_FILE:testing_test>
+        COMMAND sh -c [["$@" --no-skip --test-suite=abort || echo "status $?"]]
+            sh ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:testing_test>
         PROPERTIES PASS_REGULAR_EXPRESSION "does not implement the header 'CC'.*status 134")
 endif()
 

@@ -47,8 +47,13 @@ native_socket::~native_socket() {
 void native_socket::release_to(tcp_socket& to, asio_error& fault) {
     if (handle_)
         to.assign(asio::ip::tcp::v4(), *handle_, fault);
-    if (!fault)
-        handle_.reset();
+    if (fault)
+        return;
+    handle_.reset();
+#if defined(SO_NOSIGPIPE) // on macOS, Asio sets it only for the sockets that it opens itself
+    const int is_enabled = 1;
+    ::setsockopt(to.native_handle(), SOL_SOCKET, SO_NOSIGPIPE, &is_enabled, sizeof is_enabled);
+#endif
 }
 
 connector::connector(const strand& executor, endpoint where, const connect_options& options,

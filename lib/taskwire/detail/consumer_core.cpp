@@ -37,7 +37,7 @@ void consumer_core::next_within(duration longest, operation_id operation,
         asio::steady_timer timer;
         bool is_over = false;
     };
-    const auto until = std::make_shared<limit>(asio::steady_timer{get_strand(), longest});
+    const auto until = std::make_shared<limit>(limit{asio::steady_timer{get_strand(), longest}});
     const auto waiter = operation != 0 ? operation : next_operation();
     waiters_.add(waiter,
                  [until, done = std::move(done)](const failure& what, delivery&& got) mutable {

@@ -39,8 +39,10 @@ class cancellation_deferred {
     /// Unwinds the thread if it was cancelled, unless the program has disabled cancellation.
     void cancellation_point() const;
 
+#if !defined(_WIN32)
   private:
-    [[maybe_unused]] int before_ = 0;
+    int before_ = 0;
+#endif
 };
 
 /// Prints "taskwire: TEXT" as one line. A pipe without a reader causes no SIGPIPE.

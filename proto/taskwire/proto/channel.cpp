@@ -74,7 +74,7 @@ reply_code assembly::add_header(std::string_view payload, const connection_optio
         read_own_properties();
     }
     header_seen_ = true;
-    body_size_ = header.body_size;
+    body_size_ = static_cast<std::size_t>(header.body_size); // the limit is a size_t
     return {};
 }
 
@@ -99,7 +99,7 @@ reply_code assembly::add_body(std::string_view payload) {
 std::size_t assembly::room_for(std::size_t size) const {
     constexpr std::size_t step = std::size_t{1} << 20U;
     const auto ahead = size < step ? std::min(size * 64, step) : size * 2;
-    return size <= body_owned_.capacity() ? size : std::min<std::size_t>(body_size_, ahead);
+    return size <= body_owned_.capacity() ? size : std::min(body_size_, ahead);
 }
 
 void assembly::add_lent_body(byte_buffer body, std::size_t payload_size) {

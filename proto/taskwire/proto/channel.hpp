@@ -63,8 +63,8 @@ class assembly {
     bool active_ = false;
     bool header_seen_ = false;
     method_id method_{};
-    std::uint64_t body_size_ = 0;
-    std::uint64_t received_ = 0;
+    std::size_t body_size_ = 0;
+    std::size_t received_ = 0;
     std::string_view arguments_;
     content message_;
     std::string arguments_owned_;

@@ -23,7 +23,7 @@ recovery::recovery(const recovery_options& options, std::uint64_t seed)
     std::iota(order_.begin(), order_.end(), std::size_t{0});
     if (options_.shuffle_endpoints)
         for (auto left = order_.size(); left > 1; --left)
-            std::swap(order_[left - 1], order_[draw() % left]);
+            std::swap(order_[left - 1], order_[static_cast<std::size_t>(draw() % left)]);
 }
 
 any_recovery_action recovery::next(const any_recovery_event& event, time_point now) {

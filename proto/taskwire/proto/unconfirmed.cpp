@@ -39,7 +39,7 @@ std::optional<ledger::range> unconfirmed_publishes::settle_up_to(std::uint64_t s
         return std::nullopt;
     const range settled{first, std::min(sequence, end - 1)};
     first = settled.last + 1;
-    count_ -= settled.last - settled.first + 1;
+    count_ -= static_cast<std::size_t>(settled.last - settled.first + 1);
     if (!is_newest && first == end)
         older_.erase(run);
     return settled;
