@@ -39,7 +39,7 @@ endfunction()
 
 function(use_precompiled_headers folder)
     get_property(targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
-    list(FILTER targets EXCLUDE REGEX "_precompiled$|^taskwire-quickstart$")
+    list(FILTER targets EXCLUDE REGEX "_precompiled$|^taskwire-quickstart$|_unity$")
     foreach(target IN LISTS targets)
         linked_targets(linked ${target})
         if(taskwire_client IN_LIST linked AND NOT target IN_LIST without_asio)

@@ -29,6 +29,11 @@ else()
     target_compile_definitions(taskwire_fmt INTERFACE FMT_HEADER_ONLY)
 endif()
 
+# The tools spend their time in system calls and in the libraries, so -O3 only lengthens the build.
+string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
+# GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
+add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+
 # A folder as a library, taskwire_tools_<folder>. Only targets that link it find its headers as
 # <folder/...>, so the compiler enforces that dependencies run one way. A symbolic link to the
 # folder hides its neighbours.
@@ -38,12 +43,9 @@ function(taskwire_add_room folder)
     set(sight ${CMAKE_CURRENT_BINARY_DIR}/rooms/${folder})
     file(MAKE_DIRECTORY ${sight})
     file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${folder} ${sight}/${folder} SYMBOLIC)
-    add_library(taskwire_tools_${folder} STATIC ${room_SOURCES})
+    add_library(taskwire_tools_${folder} STATIC EXCLUDE_FROM_ALL ${room_SOURCES})
     target_include_directories(taskwire_tools_${folder} PUBLIC ${sight})
     target_link_libraries(taskwire_tools_${folder} PUBLIC taskwire_build ${room_USES})
-    # GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
-    target_compile_options(taskwire_tools_${folder} PRIVATE
-        $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
     set(archives ${archives} $<TARGET_FILE:taskwire_tools_${folder}> PARENT_SCOPE)
     set(all_sources ${all_sources} ${room_SOURCES} PARENT_SCOPE)
 endfunction()
@@ -178,6 +180,25 @@ taskwire_add_room(program
     USES taskwire_tools_producer taskwire_tools_worker taskwire_tools_failed taskwire_tools_topology
         taskwire_tools_admin taskwire_tools_check taskwire_tools_bench taskwire_tools_schedule)
 
+# All folders in three translation units of similar size. Most of the time to compile a folder goes
+# into templates that the other folders instantiate too, so this halves a build from scratch.
+add_library(taskwire_tools_unity STATIC EXCLUDE_FROM_ALL ${all_sources})
+set_target_properties(taskwire_tools_unity PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+foreach(source IN LISTS all_sources)
+    if(source MATCHES "^(worker|scheduler|health|process|io)/")
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP worker)
+    elseif(source MATCHES "^(admin|browse|failed|management|schedule|status|topology)/")
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP operations)
+    else()
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP rest)
+    endif()
+endforeach()
+target_include_directories(taskwire_tools_unity PUBLIC .)
+target_include_directories(taskwire_tools_unity SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
+target_compile_definitions(taskwire_tools_unity PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
+target_link_libraries(taskwire_tools_unity PUBLIC
+    taskwire::client taskwire_build taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
+
 # Under these names the program runs one subcommand.
 set(link_names taskwire-producer taskwire-worker taskwire-bench)
 function(taskwire_add_links program)
@@ -189,7 +210,12 @@ endfunction()
 
 add_executable(taskwire-cli program/main.cpp)
 set_target_properties(taskwire-cli PROPERTIES OUTPUT_NAME taskwire)
-target_link_libraries(taskwire-cli PRIVATE taskwire_tools_program)
+if(CMAKE_UNITY_BUILD AND NOT TASKWIRE_BUILD_TESTS) # the tests need each folder's library anyway
+    target_link_libraries(taskwire-cli PRIVATE taskwire_tools_unity)
+    set(archives $<TARGET_FILE:taskwire_tools_unity>)
+else()
+    target_link_libraries(taskwire-cli PRIVATE taskwire_tools_program)
+endif()
 taskwire_add_links(taskwire-cli)
 foreach(name IN LISTS link_names)
     add_custom_target(${name} DEPENDS taskwire-cli)
@@ -204,16 +230,11 @@ if(TASKWIRE_STATIC_RUNTIME AND NOT TASKWIRE_SANITIZE)
     target_link_options(taskwire-cli PRIVATE ${own_runtime})
 endif()
 
-# The same program for quickstart.sh, from one translation unit. Most of the time to compile a folder
-# goes into templates that the other folders instantiate, too, so this takes a third of the time.
-add_executable(taskwire-quickstart EXCLUDE_FROM_ALL ${all_sources} program/main.cpp)
+# The program of quickstart.sh. The tests build it too, to find names that collide in a unity build.
+add_executable(taskwire-quickstart EXCLUDE_FROM_ALL program/main.cpp)
 set_target_properties(taskwire-quickstart PROPERTIES OUTPUT_NAME taskwire
-    RUNTIME_OUTPUT_DIRECTORY quickstart UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-target_include_directories(taskwire-quickstart PRIVATE .)
-target_include_directories(taskwire-quickstart SYSTEM PRIVATE ${TASKWIRE_CLI11_INCLUDE_DIR})
-target_compile_definitions(taskwire-quickstart PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
-target_link_libraries(taskwire-quickstart PRIVATE
-    taskwire::client taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
+    RUNTIME_OUTPUT_DIRECTORY quickstart)
+target_link_libraries(taskwire-quickstart PRIVATE taskwire_tools_unity)
 
 # The manual pages and completions in share/ are committed, so that a cross build need not run this.
 if(TASKWIRE_BUILD_TESTS)

@@ -21,9 +21,10 @@ environment:
 END
 }
 
+build=$root/build/quickstart
 tasks=20
 deadline_s=60
-tools='' temp='' queue='' own_broker='' victim='' victim_task='' victim_id=''
+tools='' temp='' queue='' own_broker='' build_pid='' victim='' victim_task='' victim_id=''
 declare -A worker_pids=()
 
 fail() {
@@ -44,6 +45,7 @@ remove_queue() {
 
 clean_up() {
     trap '' INT TERM
+    if [[ $build_pid ]]; then kill "$build_pid" 2>/dev/null || true; fi
     if ((${#worker_pids[@]} > 0)); then
         kill -KILL "${worker_pids[@]}" 2>/dev/null || true
         wait "${worker_pids[@]}" 2>/dev/null || true
@@ -56,17 +58,11 @@ clean_up() {
     if [[ $temp ]]; then rm -rf "$temp"; fi
 }
 
-install_packages() {
-    step packages
-    if [[ ! $tools ]]; then "$root/tests/support/packages.sh" build; fi
-    if [[ ! ${AMQP_URL:-} ]]; then "$root/tests/support/packages.sh" broker; fi
-    step_done "everything is installed"
-}
-
-build_tools() {
+# The build runs in the background while RabbitMQ is installed and started.
+start_build() {
     [[ ! $tools ]] || return 0
-    local build=$root/build/quickstart
-    step build
+    step packages
+    "$root/tests/support/packages.sh" build
     mkdir -p "$build"
     # Sources that compile as one read their headers once, which saves most of the time. Twenty
     # tasks need no optimisation, which would take longer than they do.
@@ -74,7 +70,21 @@ build_tools() {
         '-DCMAKE_CXX_FLAGS_RELEASE=-O0 -DNDEBUG' -DTASKWIRE_SHARED_FMT=ON \
         -DTASKWIRE_BUILD_TESTS=OFF -DTASKWIRE_BUILD_EXAMPLES=OFF \
         -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0
-    quietly "$build/build.log" cmake --build "$build" --target taskwire-quickstart
+    ninja -C "$build" taskwire-quickstart </dev/null >"$build/build.log" 2>&1 &
+    build_pid=$!
+    step_done "the compiler is installed, and the build has started"
+}
+
+finish_build() {
+    [[ $build_pid ]] || return 0
+    local status=0
+    step build
+    wait "$build_pid" || status=$?
+    build_pid=''
+    if ((status != 0)); then
+        tail -n 60 "$build/build.log" >&2
+        fail "the build failed (whole log: $build/build.log)"
+    fi
     tools=$build/tools/quickstart
     step_done "taskwire in ${tools#"$root"/}"
 }
@@ -86,6 +96,7 @@ start_broker() {
         return 0
     fi
     step broker
+    "$root/tests/support/packages.sh" broker
     own_broker=yes
     "$root/tests/support/broker.sh" start "$temp/broker"
     AMQP_URL=$("$root/tests/support/broker.sh" url "$temp/broker")
@@ -227,9 +238,9 @@ main() {
     trap 'exit 130' INT
     trap 'exit 143' TERM
     echo "taskwire: $tasks tasks, two workers, one of them killed in the middle of a task"
-    install_packages
-    build_tools
+    start_build
     start_broker
+    finish_build
     write_work_script
     step publish
     publish

@@ -21,8 +21,8 @@ foreach(way IN ITEMS installed fetched)
         PROPERTIES TIMEOUT 900)
 endforeach()
 
-if(TASKWIRE_SANITIZE OR NOT TASKWIRE_BUILD_TOOLS)
-    return() # sanitizers need their shared libraries
+if(TASKWIRE_SANITIZE OR TASKWIRE_SHARED_FMT OR NOT TASKWIRE_BUILD_TOOLS)
+    return() # these builds have no static program
 endif()
 add_custom_target(static_for_tests ALL DEPENDS static)
 set(roots ${CMAKE_BINARY_DIR}/debian)

@@ -156,12 +156,12 @@ class peeker {
           is_search_(!selection.is_everything()) {}
 
     asio::awaitable<int> read() {
-        return pass_over(session_, {}, pass_,
-                         {.queue = queue_,
-                          .limit = options_.count,
-                          .visit = std::bind_front(&peeker::visit, this),
-                          .make_room = [this] { return release_held(); },
-                          .conclude = [this] { return release_held(); }},
+        browse::pass_plan plan;
+        plan.queue = queue_;
+        plan.limit = options_.count;
+        plan.visit = std::bind_front(&peeker::visit, this);
+        plan.make_room = plan.conclude = [this] { return release_held(); };
+        return pass_over(session_, {}, pass_, std::move(plan),
                          std::bind_front(&peeker::adapt, this));
     }
 

@@ -38,6 +38,17 @@ bool is_recognizable(const std::string& id) {
     });
 }
 
+status::reader_options
+reader_options_for(const producer_options& options,
+                   std::function<bool(status::queue_status&)> after_roll_call) {
+    status::reader_options result;
+    result.api_url = options.api_url;
+    result.counts_leftovers = true;
+    result.follows_workers = true;
+    result.after_roll_call = std::move(after_roll_call);
+    return result;
+}
+
 } // namespace
 
 silence_watch::silence_watch(const strand& executor, const producer_options& options,
@@ -49,11 +60,8 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
       ledger_(ledger),
       replies_(replies),
       on_missing_(std::move(on_missing)),
-      reader_(pool, {.retries = {},
-                     .api_url = options.api_url,
-                     .counts_leftovers = true,
-                     .follows_workers = true,
-                     .after_roll_call = [this](auto& queue) { return drop_foreign_tasks(queue); }}),
+      reader_(pool, reader_options_for(options,
+                                       [this](auto& queue) { return drop_foreign_tasks(queue); })),
       stopped_(executor) {}
 
 asio::awaitable<void> silence_watch::read_baseline() {

@@ -34,25 +34,25 @@ permit_client::permit_client(connections& over, settings options)
       has_heard_(strand_) {}
 
 asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request request) {
-    using kind = scheduling::permit_request::kind;
+    using request_kind = scheduling::permit_request::kind;
     std::uint64_t answer = 0;
     switch (request.type) {
-    case kind::restore:
+    case request_kind::restore:
         co_await restore(request.count);
         break;
-    case kind::hold:
+    case request_kind::hold:
         co_await hold(request.count);
         break;
-    case kind::count:
+    case request_kind::count:
         answer = co_await count_taken();
         break;
-    case kind::roll_call:
+    case request_kind::roll_call:
         answer = co_await call_roll(request.count);
         break;
-    case kind::renew:
+    case request_kind::renew:
         co_await renew();
         break;
-    case kind::count_line:
+    case request_kind::count_line:
         answer = co_await count_line(request.count > 0);
         break;
     }
