@@ -75,7 +75,7 @@ run_step() { # run_step NAME COMMAND...
         return
     fi
     quietly "$log" "${@:2}"
-    ! grep -F 'tests were skipped' "$log" >&2 || fail "a RabbitMQ version is missing; see $log"
+    ! grep -F 'tests were skipped' "$log" >&2 || fail "a broker or toolchain is missing; see $log"
     require_unchanged_tree
     touch "$logs/$1.passed"
     step_done passed

@@ -10,7 +10,7 @@ set(newest_version 4.3)
 # target tests-LABEL builds the programs that those tests run.
 set(version_groups ${system_version} ${intermediate_versions} ${newest_version})
 list(TRANSFORM version_groups PREPEND rabbitmq-)
-foreach(label IN ITEMS fast default main core chaos fuzz release ${version_groups})
+foreach(label IN ITEMS fast default main core chaos fuzz matrix release ${version_groups})
     add_custom_target(tests-${label})
 endforeach()
 
@@ -36,7 +36,7 @@ set(certificates_dir ${CMAKE_BINARY_DIR}/certificates)
 #   EVERY_VERSION_IF_LONG      the same, but only in the long form
 #   NEWEST_VERSION_FIRST       for the extra tier, with OWN_BROKER: runs on the newest version, also
 #                              in a GROUP, and on the system's only in the long form
-#   GROUP chaos|fuzz|release   for the extra tier, if it belongs neither to core nor to its broker
+#   GROUP NAME                 for the extra tier, if it belongs neither to core nor to its broker
 #   MAIN_SUITE                 for the default tier: the groups asan and release repeat it
 #   CERTIFICATES               uses the certificates in ${certificates_dir}
 #   PROGRAMS TARGET...         what it runs besides the targets that its command names

@@ -14,6 +14,7 @@ rotation=(
     'chaos'
     'rabbitmq-3.13 rabbitmq-4.2'
     'rabbitmq-4.0'
+    'matrix'
 )
 read -ra all_groups <<<"${constant_groups[*]} ${rotation[*]}"
 
@@ -28,7 +29,7 @@ Tests that need a broker start a private RabbitMQ; one that is already running i
   --fast        unit tests and a short simulation, without a broker
   (default)     also captured frames, the fuzz corpus, and the library and tools on one RabbitMQ
   --all         also the extra tier: other RabbitMQ versions, clusters, chaos, sanitizers, packages,
-                fuzzing, linters and benchmark guards
+                fuzzing, linters, benchmark guards and other compilers
   --extra       only the extra tier
   --group NAME  only this group of the extra tier; can be repeated. tests/README.md describes them.
   --list-groups print the names of the groups, and exit
@@ -65,7 +66,7 @@ add_rotation() { # add_rotation N
     turn=$((10#$1 % ${#rotation[@]}))
     read -ra rotating <<<"${rotation[turn]}"
     groups+=("${constant_groups[@]}" "${rotating[@]}")
-    export TASKWIRE_TEST_ROTATION=$1 # it also selects the simulations' fresh seeds
+    export TASKWIRE_TEST_ROTATION=$1 # it also selects the simulations' fresh seeds, and a row of the matrix
     echo "tests/run.sh --rotation $1: ${constant_groups[*]} ${rotating[*]}"
 }
 
@@ -113,7 +114,6 @@ install_packages() {
     local sets=(build broker default-tests)
     if ((${#groups[@]} > 0)); then
         sets=(build broker extra-tests packaging fuzz)
-        [[ ${TASKWIRE_TEST_LONG:-} != 1 ]] || sets+=(platforms)
         ! is_in release "${groups[@]}" || sets+=(recipes)
     elif [[ ${tiers[*]} == fast ]]; then
         sets=(build fast-tests)
@@ -193,7 +193,8 @@ stop_brokers() { # stop_brokers BUILD
 warn_of_missing_versions() { # warn_of_missing_versions BUILD
     local log
     log=$root/$(folder_of "$1")/Testing/Temporary/LastTest.log
-    [[ ! -e $log ]] || sed -n 's/^no RabbitMQ .*/tests\/run.sh: tests were skipped: &/p' "$log" >&2
+    [[ ! -e $log ]] ||
+        sed -En 's/^no (RabbitMQ|toolchain) .*/tests\/run.sh: tests were skipped: &/p' "$log" >&2
 }
 
 # Builds and runs the tests with these labels, in this build or with the chosen sanitizer.
@@ -242,7 +243,7 @@ main() {
     [[ $has_run ]] || refuse "the options select no test in:" "${tiers[@]}" "${groups[@]}"
     if [[ ${tiers[*]} == 'fast default' && ! ${groups[*]} ]]; then
         echo "tests/run.sh --all would add other RabbitMQ versions, clusters, chaos, sanitizers," \
-            "packages, fuzzing, linters and benchmark guards."
+            "packages, fuzzing, linters, benchmark guards and other compilers."
     fi
 }
 

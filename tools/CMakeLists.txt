@@ -29,7 +29,7 @@ else()
     target_compile_definitions(taskwire_fmt INTERFACE FMT_HEADER_ONLY)
 endif()
 
-# The tools spend their time in system calls and in the libraries, so -O3 only lengthens the build.
+# The benchmarks measure the tools at -O2, and -O3 takes longer to compile.
 string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
 # GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
@@ -181,7 +181,7 @@ taskwire_add_room(program
         taskwire_tools_admin taskwire_tools_check taskwire_tools_bench taskwire_tools_schedule)
 
 # All folders in three translation units of similar size. Most of the time to compile a folder goes
-# into templates that the other folders instantiate too, so this halves a build from scratch.
+# into templates that the other folders instantiate too.
 add_library(taskwire_tools_unity STATIC EXCLUDE_FROM_ALL ${all_sources})
 set_target_properties(taskwire_tools_unity PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS all_sources)

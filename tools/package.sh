@@ -21,17 +21,6 @@ Installs what is missing (Debian 12), and writes into build/packages:
 END
 }
 
-# Unpacks Debian's OpenSSL and http-parser for arm64 into a folder. apt gets lists of its own there,
-# so that the system needs no second architecture.
-fetch_arm64_libraries() { # fetch_arm64_libraries FOLDER
-    local -a apt=(apt-get -o APT::Architecture=arm64 -o APT::Architectures=arm64
-        -o "Dir::State::Lists=$1/lists" -o Dir::State::Status=/dev/null -o "Dir::Cache=$1")
-    rm -rf "$1" && mkdir -p "$1/lists/partial" &&
-        (cd "$1" && "${apt[@]}" update && "${apt[@]}" download libssl-dev libhttp-parser-dev &&
-            dpkg -x libssl-dev_*.deb . && dpkg -x libhttp-parser-dev_*.deb .) &&
-        cp "$1"/usr/include/aarch64-linux-gnu/openssl/* "$1/usr/include/openssl"
-}
-
 pack_native() {
     local build=$root/build/release
     step build
@@ -48,7 +37,8 @@ pack_arm64() {
     local libraries=$build/libraries
     step arm64
     "$root/tests/support/packages.sh" arm64
-    quietly "$log" fetch_arm64_libraries "$libraries"
+    quietly "$log" "$root/tests/support/foreign_libraries.sh" arm64 "$libraries" \
+        libssl-dev libhttp-parser-dev
     quietly "$log" cmake -S "$root" --preset release -B "$build" -DCMAKE_SYSTEM_NAME=Linux \
         -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
         "-DTASKWIRE_HTTP_PARSER_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libhttp_parser.a" \

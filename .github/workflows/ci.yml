@@ -28,3 +28,40 @@ jobs:
           fetch-depth: 0 # the number of commits selects the rotating tests
           persist-credentials: false
       - run: .ci/run
+
+  # The library and its tests without a broker. Remove continue-on-error once a job has passed.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    continue-on-error: true
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: |
+          brew install asio doctest ninja openssl@3
+          echo "$(brew --prefix openssl@3)/bin" >>"$GITHUB_PATH" # for the tests' certificates
+      - run: cmake --preset library-tests -DOPENSSL_ROOT_DIR="$(brew --prefix openssl@3)"
+      - run: cmake --build --preset library-tests -- -k0
+      - run: ctest --preset library-tests
+
+  msvc:
+    runs-on: windows-2022
+    timeout-minutes: 60
+    continue-on-error: true
+    defaults:
+      run:
+        shell: bash
+    env:
+      TASKWIRE_TEST_WINDOWS_STORE: 1 # the tests may change this machine's certificate store
+    steps:
+      - run: git config --global core.autocrlf false
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: vcpkg install asio doctest openssl --triplet x64-windows
+      - run: >
+          cmake --preset library-tests -G "Visual Studio 17 2022"
+          --toolchain "$VCPKG_INSTALLATION_ROOT/scripts/buildsystems/vcpkg.cmake"
+      - run: cmake --build build/library-tests --config Debug --target tests-fast --parallel
+      - run: ctest --preset library-tests -C Debug

@@ -95,7 +95,7 @@ TEST_SUITE("consumer") {
         with.far.expect<b::cancel>();
         asio::post(with.from.get_executor(),
                    [&] { give_up.emit(asio::cancellation_type::terminal); });
-        CHECK(take(result.get_future()) == asio::error::operation_aborted);
+        CHECK(take(result.get_future()) == make_error_code(asio::error::operation_aborted));
         with.far.send(1, b::cancel_ok{"ctag-1"});
         CHECK(failure_of(std::move(next)).code() == errc::cancelled);
     }

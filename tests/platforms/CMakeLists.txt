@@ -1,10 +1,17 @@
-# The libraries elsewhere. Each test is a build of its own, so all are skipped but in the long form.
+# The libraries with other compilers, platforms and package managers. Each test is a build of its own.
 if(TASKWIRE_SANITIZE)
     return()
 endif()
-foreach(platform IN ITEMS windows boost asio conan vcpkg)
-    taskwire_add_test(package-${platform} extra GROUP release BROKER
-        COMMAND ${with_url} ${CMAKE_CURRENT_SOURCE_DIR}/platform_test.sh ${platform}
-            ${CMAKE_CURRENT_BINARY_DIR}/${platform}
+taskwire_add_test(matrix extra GROUP matrix
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/matrix.py
+    PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 14400 RUN_SERIAL ON)
+taskwire_add_test(old-compiler extra
+    COMMAND ${CMAKE_COMMAND} -S ${PROJECT_SOURCE_DIR} -B ${CMAKE_CURRENT_BINARY_DIR}/old-compiler
+        -G Ninja -D CMAKE_CXX_COMPILER=g++ -D CMAKE_CXX_FLAGS=-fno-coroutines
+    PROPERTIES PASS_REGULAR_EXPRESSION "GNU [^\n]* coroutines[^\n]* newer compiler")
+foreach(manager IN ITEMS conan vcpkg)
+    taskwire_add_test(package-${manager} extra GROUP release
+        COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/package_manager_test.sh ${manager}
+            ${CMAKE_CURRENT_BINARY_DIR}/${manager}
         PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 3600)
 endforeach()

@@ -5,6 +5,7 @@ set -euo pipefail
 usage() {
     cat <<'END'
 usage: packages.sh SET...
+       packages.sh -- PACKAGE...
 
   build    compiler, CMake and the libraries of the client and its tools
   broker   RabbitMQ, for a private node; its system service is not started
@@ -13,7 +14,7 @@ usage: packages.sh SET...
   packaging what cpack needs for Debian packages
   recipes  Go, PostgreSQL and npm, for the programs in the manual
   arm64    the cross compiler
-  platforms mingw-w64, Wine and Boost, for the long form of the tests
+  matrix   what the rows of tests/platforms/matrix.py share
   fuzz     clang 19 with libFuzzer, and what reads its coverage
   peers    the clients and tools that tests/bench/peers.py and handlers.py compare with
   captures what recording tests/data/captures anew needs besides
@@ -48,7 +49,7 @@ packages_of() {
         command -v npm >/dev/null || echo npm # other builds of Node.js include it, and conflict
         ;;
     arm64) echo g++-aarch64-linux-gnu ;;
-    platforms) echo g++-mingw-w64-x86-64-posix clang-19 lld-19 wine wine64 libboost1.81-dev ;;
+    matrix) echo doctest-dev openssl debootstrap python3-pika microsocks tinyproxy-bin socat ;;
     fuzz) echo clang-19 libclang-rt-19-dev llvm-19 ;;
     peers)
         echo librabbitmq-dev golang-go golang-github-rabbitmq-amqp091-go-dev python3-pika nodejs \
@@ -111,17 +112,16 @@ disable_services() { # disable_services UNIT...
 }
 
 main() {
-    local set packages package
+    local set packages='' package
     local -a missing=()
     case ${1:-} in
     -h | --help) usage && return ;;
     '') usage >&2 && return 64 ;;
+    --) packages=${*:2} ;;
+    *) for set in "$@"; do packages+=" $(packages_of "$set")"; done ;;
     esac
-    for set in "$@"; do
-        packages=$(packages_of "$set")
-        for package in $packages; do
-            is_installed "$package" || missing+=("$package")
-        done
+    for package in $packages; do
+        is_installed "$package" || missing+=("$package")
     done
     ((${#missing[@]} > 0)) || return 0
     local command="apt-get install --no-install-recommends ${missing[*]}"
