@@ -141,6 +141,7 @@ async def many_slots(trial, urgent, bulk):
     for _ in range(8):
         await trial.burst([urgent, bulk], "held", "plain")
         await trial.settle()
+        await trial.end_of_fetches(*workers)
     await trial.finish(*workers)
 
 

@@ -6,13 +6,14 @@ import struct
 
 CONNECTION_OPEN, CONNECTION_CLOSE = (10, 40), (10, 50)
 CHANNEL_OPEN, CHANNEL_CLOSE = (20, 10), (20, 40)
-RETURN = (60, 50)
+CONSUME, CANCEL, RETURN = (60, 20), (60, 30), (60, 50)
 PROTOCOL_HEADER_SIZE = 8
 FRAME_HEADER = struct.Struct(">BHI")
 METHOD_FRAME = 1
 
 
-def reply_text(arguments):
+def first_text(arguments):
+    """The reply text of a close, or the queue of a consume. Both follow a 16-bit field."""
     return arguments[3:3 + arguments[2]].decode(errors="replace")
 
 
@@ -26,6 +27,7 @@ class Proxy:
         self.round_trips = 0  # the longest chain of answers and requests; those made side by side count once
         self.errors = []  # why the broker closed a channel
         self.lost_connections = []  # why it closed a connection
+        self.cancelled = asyncio.Event()
 
     async def listen(self):
         """Returns the port."""
@@ -36,6 +38,11 @@ class Proxy:
         """Returns when the broker has closed its end of each connection."""
         self.server.close()
         await asyncio.gather(*self.relays)
+
+    async def end_of_consumers(self, queues):
+        while any(queue in queues for each in self.connections for queue in each.consumed_queues.values()):
+            self.cancelled.clear()
+            await self.cancelled.wait()
 
     async def relay(self, from_client, to_client):
         self.relays.append(asyncio.current_task())
@@ -78,9 +85,10 @@ class Connection:
     def __init__(self, proxy):
         self.proxy = proxy
         self.channels = set()
+        self.consumed_queues = {}  # by channel, until the process cancels that consumer
         self.round_trip_of = {0: proxy.round_trips + 1}  # by channel: of the last request that reached the broker
 
-    def on_request(self, channel, method, _arguments):
+    def on_request(self, channel, method, arguments):
         proxy = self.proxy
         if method == CONNECTION_OPEN:
             proxy.connections.add(self)
@@ -93,6 +101,11 @@ class Connection:
             proxy.channels_max = max(proxy.channels_max, sum(len(each.channels) for each in proxy.connections))
         elif method == CHANNEL_CLOSE:
             self.channels.discard(channel)
+        elif method == CONSUME:
+            self.consumed_queues[channel] = first_text(arguments)
+        elif method == CANCEL:
+            self.consumed_queues.pop(channel, None)
+            proxy.cancelled.set()
         round_trip = proxy.round_trips + 1
         return lambda: self.round_trip_of.update({channel: round_trip})
 
@@ -100,10 +113,10 @@ class Connection:
         proxy = self.proxy
         if method == CONNECTION_CLOSE:
             proxy.connections.discard(self)
-            proxy.lost_connections.append(reply_text(arguments))
+            proxy.lost_connections.append(first_text(arguments))
         elif method == CHANNEL_CLOSE:
             self.channels.discard(channel)
-            proxy.errors.append(reply_text(arguments))
+            proxy.errors.append(first_text(arguments))
         elif method == RETURN:
             proxy.unroutable += 1
         round_trip = self.round_trip_of[channel]

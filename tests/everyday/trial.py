@@ -20,6 +20,7 @@ TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
 PATIENCE_S = 90  # without any event, in other steps
 STEP_MAX_S = 300  # however many events there are
+FETCH_MAX_S = 3  # earlier releases can keep their consumers
 
 
 class Aborted(Exception):
@@ -141,6 +142,13 @@ class Trial:
         if not await self.wait_for(is_settled, STALL_S):
             self.findings.append(("waited", f"{' '.join(self.startable_tasks()[:5])} waited while a worker was free"))
             raise Aborted
+
+    async def end_of_fetches(self, *workers):
+        """A worker that has lost the race for a task cancels its consumer 100 ms later. A burst right after
+        `settle` would often cross that cancel, and cause the redelivery that `known-failures` lists."""
+        ends = asyncio.gather(*(each.proxy.end_of_consumers(self.queues) for each in workers))
+        with contextlib.suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(ends, FETCH_MAX_S)
 
     async def further_starts(self, count):
         total = len(self.attempts) + count
