@@ -27,6 +27,7 @@ set(client_sources
     taskwire/detail/client_reporting.cpp
     taskwire/detail/client_requests.cpp
     taskwire/detail/client_restoring.cpp
+    taskwire/detail/commit_wait.cpp
     taskwire/detail/completion_queue.cpp
     taskwire/detail/connection_core.cpp
     taskwire/detail/connector.cpp

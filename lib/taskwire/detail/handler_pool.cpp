@@ -6,13 +6,11 @@
 #include <asio/co_spawn.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/commit_wait.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
 namespace {
-
-constexpr std::chrono::milliseconds commit_check_pause{10};
-constexpr std::chrono::seconds commit_time_max{1};
 
 /// Was the consumer cancelled or closed on this side, or its connection?
 bool is_orderly(const failure& end, const channel_core& on) {
@@ -195,37 +193,12 @@ void handler_pool::on_loop_ended() {
     if (--loops_left_ != 0)
         return;
     note_end(consumer().ended());
-    const channel_core& on = *consumer().channel();
-    if (!on.owner().machine().may_hold_back_settlements(on.id()) ||
-        consumer().is_certainly_stream())
+    if (!needs_commit_wait(consumer()))
         return close_channel(false);
-    drain_timer_.expires_after(commit_time_max);
-    drain_timer_.async_wait([self = shared_from_this()](std::error_code stopped) {
-        if (!stopped) // this fails the next check
-            self->consumer().close(0, [](const failure&) {});
+    wait_for_commit(from_.core(), [self = shared_from_this()](const failure& fault) {
+        // An auto-delete queue is gone by now.
+        self->close_channel(fault.reason && fault.reason->method == spec::queue::declare::id);
     });
-    close_when_committed();
-}
-
-/// The consumer is cancelled already, and any other barrier (see proto::pending_settlements) would
-/// take a message. But a quorum queue counts that consumer until its settlements are committed.
-void handler_pool::close_when_committed() {
-    const spec::queue::declare check{.queue = consumer().queue_name(), .passive = true};
-    consumer().request(
-        proto::encode_method(check), 0,
-        [self = shared_from_this()](const failure& what, const proto::event::reply* reply) {
-            if (what) // an auto-delete queue is gone by now
-                return self->close_channel(what.reason &&
-                                           what.reason->method == spec::queue::declare::id);
-            spec::queue::declare_ok counts;
-            wire::reader in{reply->arguments};
-            wire::decode(in, counts);
-            if (counts.consumer_count == 0)
-                return self->close_channel(false);
-            const auto pause = std::make_shared<asio::steady_timer>(self->consumer().get_strand(),
-                                                                    commit_check_pause);
-            pause->async_wait([self, pause](std::error_code) { self->close_when_committed(); });
-        });
 }
 
 /// The broker's close-ok shows that it has read all acknowledgements. For a client's consumer a

@@ -72,7 +72,6 @@ class handler_pool : public std::enable_shared_from_this<handler_pool> {
     void begin_drain();
     void give_up(failure why);
     void on_loop_ended();
-    void close_when_committed();
     void close_channel(bool is_check_refused);
     void note_end(const failure& why);
 
