@@ -59,7 +59,7 @@ struct loop_options {
 /// `dispatch`.
 ///
 /// No call waits. `request`, `consume` and `publish` take effect when there is a connection, and
-/// when all earlier calls of `request` and `consume` are answered.
+/// when all earlier calls of `request`, `consume` and `cancel` are answered.
 ///
 /// *Lifetimes*: arguments need to live only for the call. A callback may destroy the client.
 /// *Thread safety*: `dispatch` and the destructor on the loop's thread; all else from any thread.

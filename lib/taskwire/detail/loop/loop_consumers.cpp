@@ -1,6 +1,7 @@
 #include <taskwire/detail/loop/loop_consumers.hpp>
 
 #include <taskwire/detail/channel_core.hpp>
+#include <taskwire/detail/commit_wait.hpp>
 #include <taskwire/detail/session.hpp>
 
 namespace taskwire::detail {
@@ -11,14 +12,37 @@ void loop_consumers::add(std::uint64_t number, std::shared_ptr<consumer_core> co
     await_delivery(consumer);
 }
 
-void loop_consumers::cancel(std::uint64_t number) {
-    if (const auto found = consumers_.find(number); found != consumers_.end())
-        found->second.core->stop(0, [](const failure&) {});
+void loop_consumers::cancel(std::uint64_t number, close_callback done) {
+    const auto found = consumers_.find(number);
+    if (found == consumers_.end())
+        return done({});
+    found->second.core->stop(0, std::move(done));
 }
 
-void loop_consumers::cancel_all() {
-    for (const auto& [number, consumer] : consumers_)
-        cancel(number);
+void loop_consumers::cancel_dispensable() {
+    for (const auto& [number, consumer] : consumers_) {
+        auto& core = *consumer.core;
+        if (core.options().no_ack ||
+            !core.prefetches(proto::pending_settlements::forwarded_max + 1))
+            core.stop(0, [](const failure&) {});
+    }
+}
+
+bool loop_consumers::prepare_disconnect() {
+    if (commit_wait_count_ == 0)
+        for (const auto& [number, consumer] : consumers_)
+            if (needs_commit_wait(*consumer.core))
+                close_after_commit(consumer.core);
+    return commit_wait_count_ == 0;
+}
+
+void loop_consumers::close_after_commit(const std::shared_ptr<consumer_core>& core) {
+    ++commit_wait_count_;
+    wait_for_commit(core, [this, core](const failure&) {
+        core->release({});
+        --commit_wait_count_;
+        on_committed_();
+    });
 }
 
 /// The batch is completed at the end of the connection's turn, when the whole read is parsed.
@@ -82,7 +106,10 @@ void loop_consumers::remove_if_finished(const entry& consumer) {
             return;
         by_epoch_.erase(channel->id().epoch);
     }
-    consumer.core->release({});
+    if (needs_commit_wait(*consumer.core))
+        close_after_commit(consumer.core);
+    else
+        consumer.core->release({});
     consumers_.erase(consumers_.find(consumer.number));
 }
 

@@ -25,11 +25,17 @@ class loop_consumers {
         std::function<void(const failure&)> on_end;  ///< runs on the strand, after the last one
     };
 
-    loop_consumers(client_core& client, client_thread& thread) : client_(client), thread_(thread) {}
+    /// `on_committed` is called whenever a wait for a commit has ended; see `prepare_disconnect`.
+    loop_consumers(client_core& client, client_thread& thread, std::function<void()> on_committed)
+        : client_(client), thread_(thread), on_committed_(std::move(on_committed)) {}
 
     void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
-    void cancel(std::uint64_t number);
-    void cancel_all();
+    void cancel(std::uint64_t number, close_callback done);
+    /// Before a close. A consumer with a large prefetch stays, because the client needs its
+    /// subscription to make a quorum queue commit the last acknowledgements.
+    void cancel_dispensable();
+    /// Returns false while a cancelled consumer waits for the commit of its acknowledgements.
+    bool prepare_disconnect();
 
     /// Method: ack, nack or reject.
     template <class Method>
@@ -58,9 +64,12 @@ class loop_consumers {
     void complete_batch(entry& consumer, std::size_t bytes);
     void end(entry& consumer, const failure& reason);
     void remove_if_finished(const entry& consumer);
+    void close_after_commit(const std::shared_ptr<consumer_core>& core);
 
     client_core& client_;
     client_thread& thread_;
+    std::function<void()> on_committed_;
+    std::size_t commit_wait_count_ = 0;
     std::map<std::uint64_t, entry> consumers_; ///< by number
     std::map<std::uint64_t, entry*> by_epoch_; ///< of `entry::channel`
 };

@@ -28,7 +28,7 @@ loop_core::loop_core(const std::shared_ptr<client_thread>& thread, client_option
           std::make_shared<completion_queue>(thread->get_strand()),
           callbacks_.adopt(with_waiting_requests(std::move(options))), &callbacks_.host)),
       publisher_(*client_, publishing),
-      consumers_(*client_, thread_),
+      consumers_(*client_, thread_, [this] { continue_closing(); }),
       drain_timer_(thread->get_strand()) {}
 
 void loop_core::start(close_callback on_closed) {
@@ -135,18 +135,17 @@ void loop_core::open_consumer(std::uint64_t number, const consumer_request& want
         client_->open_consumer(wanted, 0, on_opened);
 }
 
+/// The answer is awaited: on RabbitMQ 3.10, closing before it could drop earlier acknowledgements.
 void loop_core::cancel(std::uint64_t number) {
-    add_step([this, number] {
-        consumers_.cancel(number);
-        finish_step();
-    });
+    add_step(
+        [this, number] { consumers_.cancel(number, [this](const failure&) { finish_step(); }); });
 }
 
 void loop_core::close(std::chrono::milliseconds drain_timeout) {
     const auto deadline = deadline_after(drain_timeout);
     if (!std::exchange(is_closing_, true))
         add_step([this] {
-            consumers_.cancel_all();
+            consumers_.cancel_dispensable();
             finish_step();
         });
     else if (drain_timer_.expiry() <= deadline)
@@ -179,12 +178,17 @@ void loop_core::continue_closing() {
             on_closed_(end_reason_);
     } else if (is_closing_ && is_drained()) {
         // It passes through the loop, because the callback of an outcome may settle a delivery.
-        const auto disconnect = [this] { thread_.post([this] { client_->close(0, {}); }); };
+        const auto post_disconnect = [this] { thread_.post([this] { disconnect(); }); };
         if (is_loop_gone_)
-            disconnect();
+            post_disconnect();
         else
-            thread_.loop.post(disconnect);
+            thread_.loop.post(post_disconnect);
     }
+}
+
+void loop_core::disconnect() {
+    if (consumers_.prepare_disconnect())
+        client_->close(0, {});
 }
 
 } // namespace taskwire::detail

@@ -33,7 +33,7 @@ class loop_core {
     void publish(outgoing message, publish_callback done);
     void consume(std::uint64_t number, consumer_request wanted, loop_consumers::handlers program);
     void cancel(std::uint64_t number);
-    /// Cancels the consumers, waits for the operations under way, and closes the connection.
+    /// Waits for the operations under way, and closes the connection.
     void close(std::chrono::milliseconds drain_timeout);
     /// Closes without the help of the loop, and then stops the thread.
     void shut_down(std::chrono::milliseconds drain_timeout);
@@ -47,6 +47,7 @@ class loop_core {
     bool is_delayed_by_alarm(const failure& fault) const;
     bool is_drained() const;
     void continue_closing();
+    void disconnect();
 
     client_thread& thread_;
     option_callbacks callbacks_;
