@@ -13,10 +13,11 @@ set(record_readers encoding/json_text.cpp encoding/text.cpp encoding/text_decode
     input/csv_header.cpp input/csv_layout.cpp input/csv_reader.cpp input/csv_sample.cpp
     input/csv_scanner.cpp input/format_hints.cpp input/input_reader.cpp input/json_path.cpp
     input/json_record_reader.cpp input/records.cpp)
-list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/)
-set(crontab_parser cli/option_value.cpp encoding/text.cpp schedule/crontab.cpp schedule/history.cpp
-    schedule/cron_expression.cpp schedule/recurrence.cpp schedule/zone.cpp
-    units/duration.cpp units/number.cpp units/time_zone.cpp)
+list(TRANSFORM record_readers PREPEND ${PROJECT_SOURCE_DIR}/tools/common/)
+set(crontab_parser commands/schedule/cron_expression.cpp commands/schedule/crontab.cpp
+    commands/schedule/history.cpp commands/schedule/recurrence.cpp commands/schedule/zone.cpp
+    common/cli/option_value.cpp common/encoding/text.cpp common/units/duration.cpp
+    common/units/number.cpp common/units/time_zone.cpp)
 list(TRANSFORM crontab_parser PREPEND ${PROJECT_SOURCE_DIR}/tools/)
 set(task_format ${PROJECT_SOURCE_DIR}/lib/taskwire/detail/task_format)
 list(APPEND crontab_parser ${task_format}/message_id.cpp ${task_format}/queue_plan.cpp)
@@ -26,7 +27,7 @@ foreach(name IN ITEMS table method frame_stream connection session uri http answ
     if(name STREQUAL "uri")
         list(APPEND sources ${PROJECT_SOURCE_DIR}/lib/taskwire/uri.cpp)
     elseif(name STREQUAL "answer")
-        list(APPEND sources ${PROJECT_SOURCE_DIR}/tools/process/answer_scanner.cpp)
+        list(APPEND sources ${PROJECT_SOURCE_DIR}/tools/common/process/answer_scanner.cpp)
     elseif(name STREQUAL "records" AND NOT TARGET taskwire_tools_input)
         list(APPEND sources ${record_readers})
     endif()

@@ -1,4 +1,4 @@
-#include <process/answer_scanner.hpp>
+#include <common/process/answer_scanner.hpp>
 
 #include <algorithm>
 #include <string>

@@ -1,6 +1,6 @@
-#include <cli/usage_error.hpp>
-#include <schedule/crontab.hpp>
-#include <schedule/history.hpp>
+#include <commands/schedule/crontab.hpp>
+#include <commands/schedule/history.hpp>
+#include <common/cli/usage_error.hpp>
 
 #include "target.hpp"
 

@@ -1,4 +1,4 @@
-#include <health/request.hpp>
+#include <common/health/request.hpp>
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include <input/input_reader.hpp>
+#include <common/input/input_reader.hpp>
 
 #include <nlohmann/json.hpp>
 

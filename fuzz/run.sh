@@ -89,10 +89,10 @@ save() { # save TARGET
 coverage() { # coverage TARGET
     local -a judged=("$root/proto/taskwire")
     if [[ $1 == uri ]]; then judged=("$root/lib/taskwire/uri.cpp"); fi
-    if [[ $1 == http ]]; then judged=("$root/tools/health/request.hpp"); fi
-    if [[ $1 == answer ]]; then judged=("$root/tools/process/answer_scanner.cpp"); fi
-    if [[ $1 == records ]]; then judged=("$root/tools/input"); fi
-    if [[ $1 == crontab ]]; then judged=("$root/tools/schedule"); fi
+    if [[ $1 == http ]]; then judged=("$root/tools/common/health/request.hpp"); fi
+    if [[ $1 == answer ]]; then judged=("$root/tools/common/process/answer_scanner.cpp"); fi
+    if [[ $1 == records ]]; then judged=("$root/tools/common/input"); fi
+    if [[ $1 == crontab ]]; then judged=("$root/tools/commands/schedule"); fi
     gather "$1"
     LLVM_PROFILE_FILE=$build/$1.profraw quietly "$build/$1.log" \
         "$build/fuzz/fuzz_$1" -runs=0 "$build/corpus/$1"

@@ -14,7 +14,7 @@ import unittest
 
 GENERATOR = os.path.abspath(sys.argv.pop(1))
 TOOLS = pathlib.Path(__file__).resolve().parents[2] / "tools"
-SHARE = TOOLS / "share"
+SHARE = TOOLS / "packaging/share"
 COMPLETED = {  # what is typed, and its last word after a tab
     "taskwire wor": "worker",
     "taskwire worker --exit-when-e": "--exit-when-empty",
@@ -41,7 +41,7 @@ class Pages(unittest.TestCase):
         self.env = {**os.environ, "HOME": str(self.folder), "TERM": "vt100", "LC_ALL": "C.UTF-8", "MANWIDTH": "100"}
 
     def test_what_is_committed_is_what_the_tables_say(self):
-        subprocess.run([TOOLS / "manual/write.sh", GENERATOR, self.folder], check=True)
+        subprocess.run([TOOLS / "packaging/generator/write.sh", GENERATOR, self.folder], check=True)
         written = [each.relative_to(self.folder) for each in self.folder.rglob("*") if each.is_file()]
         self.assertEqual(len(written), 49)
         stale = [str(each) for each in written if (TOOLS / each).read_text() != (self.folder / each).read_text()]

@@ -34,11 +34,11 @@ class Reference(unittest.TestCase):
         self.assert_documented(names, 22, "commands.md", "Environment variables")
 
     def test_each_placeholder(self):
-        self.assert_documented(in_sources("worker/runners/substitution.cpp", r'"(\{\w+\})"'), 4,
+        self.assert_documented(in_sources("commands/worker/runners/substitution.cpp", r'"(\{\w+\})"'), 4,
                                "commands.md", "Placeholders")
 
     def test_each_metadata_field(self):
-        names = in_sources("worker/runners/metadata.cpp", r'\["(\w+)"\]', r'\badd\(\s*"(\w+)"')
+        names = in_sources("commands/worker/runners/metadata.cpp", r'\["(\w+)"\]', r'\badd\(\s*"(\w+)"')
         self.assert_documented(names, 24, "commands.md", "Metadata")
 
     def test_each_header(self):
@@ -78,9 +78,9 @@ class Vocabulary(unittest.TestCase):
     def test_texts_for_users_have_no_private_words(self):
         root = TOOLS.parent
         texts = {each: each.read_text(encoding="utf-8") for pattern in (
-            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/help/*.txt")
+            "README.md", "lib/README.md", "lib/docs/*.md", "tools/docs/*.md", "tools/packaging/help/*.txt")
             for each in root.glob(pattern)}
-        for each in TOOLS.glob("*/*.[ch]pp"):
+        for each in TOOLS.glob("**/*.[ch]pp"):
             code = re.sub(r"(^| )//.*", "", each.read_text(encoding="utf-8"), flags=re.M)
             texts[each] = "\n".join(re.findall(r'"((?:\\.|[^"\\\n])*)"', code))
         self.assertGreater(len(texts), 200)

@@ -9,7 +9,7 @@ back. One that survives is a test that is missing.
 
   --check     only look that every text to be replaced stands in its file exactly once
   --sample N  N of them, others every day
-  NAME        only those; a path means all of that file or folder, such as tools/worker/
+  NAME        only those; a path means all of that file or folder, such as tools/common/
 
 Exits 1 on a survivor, 2 when a mutation cannot be judged.
 """

@@ -1,5 +1,5 @@
 // Several planners of `taskwire schedule` share a history, in virtual time and with skewed clocks.
-#include <schedule/planner.hpp>
+#include <commands/schedule/planner.hpp>
 #include <support/long_run.hpp>
 
 #include <doctest/doctest.h>

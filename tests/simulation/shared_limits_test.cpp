@@ -1,5 +1,5 @@
 // Several real schedulers under shared limits, against a model of the broker in virtual time.
-#include <scheduler/scheduler.hpp>
+#include <commands/worker/scheduler/scheduler.hpp>
 
 #include <doctest/doctest.h>
 

@@ -2,79 +2,14 @@ if(NOT TARGET taskwire_tools_cli)
     return() # the tools are not built
 endif()
 
-# The tests of one folder of tools/, linked only with it and the libraries it uses.
-function(taskwire_add_room_test folder)
-    cmake_parse_arguments(PARSE_ARGV 1 test EXHAUSTIVE "" "")
-    add_executable(tools_${folder}_test ${test_UNPARSED_ARGUMENTS})
-    target_link_libraries(tools_${folder}_test PRIVATE taskwire_test_main taskwire_tools_${folder})
-    taskwire_add_unit_test(tools.${folder} tools_${folder}_test ${test_EXHAUSTIVE})
-endfunction()
-
-taskwire_add_room_test(units
-    duration_test.cpp number_test.cpp size_test.cpp time_point_test.cpp)
-taskwire_add_room_test(process
-    answer_scanner_test.cpp child_ending_test.cpp child_output_test.cpp child_test.cpp
-    end_signals_test.cpp environment_test.cpp interpreter_test.cpp line_merger_test.cpp
-    output_tail_test.cpp spawn_test.cpp)
-taskwire_add_room_test(console
-    duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
-    redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
-taskwire_add_room_test(cli EXHAUSTIVE
-    mistakes_test.cpp program_test.cpp secrets_test.cpp shared_options_test.cpp)
-taskwire_add_room_test(task_format
-    delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
-    property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp
-    task_selection_test.cpp
-    task_line_test.cpp task_parser_test.cpp)
-taskwire_add_room_test(broker
-    advice_test.cpp broker_version_test.cpp policy_test.cpp queue_traits_test.cpp)
-taskwire_add_room_test(scheduler
-    ../simulation/shared_limits_test.cpp
-    access_test.cpp breaker_test.cpp child_supervisor_test.cpp consumer_set_test.cpp
-    crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp lease_state_test.cpp
-    lifecycle_test.cpp lost_deliveries_test.cpp outbox_test.cpp poller_test.cpp prefetch_test.cpp
-    recognition_test.cpp scheduler_cancel_test.cpp
-    scheduler_pause_test.cpp scheduler_results_test.cpp scheduler_test.cpp task_history_test.cpp)
-if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
-    taskwire_add_test(tools.scheduler-boundary fast
-        COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh $<TARGET_FILE:taskwire_tools_scheduler>
-            ${CMAKE_NM})
-endif()
-taskwire_add_room_test(input
-    input_reader_test.cpp json_task_test.cpp original_values_test.cpp records_test.cpp)
-taskwire_add_room_test(producer
-    delimiter_test.cpp kept_input_test.cpp producer_options_test.cpp producer_parts_test.cpp
-    loss_detector_test.cpp task_ledger_test.cpp)
-target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
-taskwire_add_room_test(worker
-    body_writer_test.cpp command_check_test.cpp command_output_test.cpp early_tasks_test.cpp
-    event_text_test.cpp failing_replies_test.cpp file_name_test.cpp finished_tasks_test.cpp
-    header_scaling_test.cpp
-    health_test.cpp metadata_test.cpp retry_policy_test.cpp statistics_test.cpp
-    stop_watchdog_test.cpp substitution_test.cpp task_environment_test.cpp task_fields_test.cpp
-    verdict_test.cpp worker_options_test.cpp)
-taskwire_add_room_test(topology api_url_test.cpp policy_audit_test.cpp topology_command_test.cpp)
-target_compile_definitions(tools_topology_test PRIVATE
-    TASKWIRE_POLICY_PAGE="${PROJECT_SOURCE_DIR}/tools/docs/hosted-brokers.md")
-taskwire_add_room_test(schedule
-    crontab_test.cpp planner_test.cpp ../simulation/schedulers_test.cpp)
-taskwire_add_room_test(failed
-    error_summary_test.cpp failed_listing_test.cpp failed_options_test.cpp
-    failed_selection_test.cpp failed_task_test.cpp)
-taskwire_add_room_test(status status_views_test.cpp)
-taskwire_add_room_test(bench bench_options_test.cpp bench_parts_test.cpp)
-
-# The command lines of all tools.
-add_executable(tools_options_test option_values_test.cpp)
-target_link_libraries(tools_options_test PRIVATE taskwire_test_main taskwire_tools_program)
-taskwire_add_test(tools.options fast COMMAND tools_options_test)
+include(unit_tests.cmake)
 
 # The help texts in the repository are those that the program prints.
 foreach(subcommand IN ITEMS producer worker status top wait peek move cancel purge delete pause resume
         failed topology check bench schedule)
     taskwire_add_test(tools.help-${subcommand} fast
         COMMAND sh -c "\"$0\" ${subcommand} --help | diff \"$1\" -" ${taskwire}
-            ${PROJECT_SOURCE_DIR}/tools/help/${subcommand}.txt)
+            ${PROJECT_SOURCE_DIR}/tools/packaging/help/${subcommand}.txt)
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})

@@ -2,8 +2,8 @@
 install(TARGETS taskwire-cli RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
 list(TRANSFORM link_names PREPEND $<TARGET_FILE_DIR:taskwire-cli>/ OUTPUT_VARIABLE links)
 install(FILES ${links} DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT tools)
-install(DIRECTORY share/man/ DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT tools)
-install(DIRECTORY share/bash-completion share/fish share/zsh
+install(DIRECTORY packaging/share/man/ DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT tools)
+install(DIRECTORY packaging/share/bash-completion packaging/share/fish packaging/share/zsh
     DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT tools)
 install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)
 install(FILES packaging/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT tools)

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include <scheduler/retry_policy.hpp>
+#include <commands/worker/scheduler/retry_policy.hpp>
 
 #include <simulation/tasks/timeline.hpp>
 

@@ -11,14 +11,14 @@
 #include <string>
 #include <vector>
 
-#include <scheduler/options.hpp>
-#include <task_format/format.hpp>
-#include <task_format/queue_counts.hpp>
+#include <commands/worker/scheduler/options.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/queue_counts.hpp>
 
+#include <common/task_format/queue_traits.hpp>
 #include <simulation/tasks/book.hpp>
 #include <simulation/tasks/delay_record.hpp>
 #include <simulation/tasks/timeline.hpp>
-#include <task_format/queue_traits.hpp>
 
 namespace taskwire::simulation::tasks {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <scheduler/scheduler.hpp>
+#include <commands/worker/scheduler/scheduler.hpp>
 
 #include <simulation/tasks/broker.hpp>
 #include <simulation/tasks/end_conduct.hpp>

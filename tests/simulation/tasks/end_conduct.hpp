@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include <scheduler/lifecycle.hpp>
+#include <commands/worker/scheduler/lifecycle.hpp>
 
 #include <simulation/tasks/timeline.hpp>
 

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <functional>
 
-#include <scheduler/child_supervisor.hpp>
-#include <scheduler/run_result.hpp>
+#include <commands/worker/scheduler/child_supervisor.hpp>
+#include <commands/worker/scheduler/run_result.hpp>
 
 #include <simulation/tasks/line.hpp>
 

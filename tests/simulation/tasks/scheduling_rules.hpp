@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include <scheduler/scheduler.hpp>
+#include <commands/worker/scheduler/scheduler.hpp>
 
 #include <simulation/tasks/broker.hpp>
 #include <simulation/tasks/line.hpp>

@@ -7,7 +7,7 @@
 #include <set>
 #include <vector>
 
-#include <scheduler/permit_pool.hpp>
+#include <commands/worker/scheduler/permit_pool.hpp>
 
 #include <simulation/tasks/broker.hpp>
 

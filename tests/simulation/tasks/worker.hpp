@@ -10,8 +10,8 @@
 #include <set>
 #include <vector>
 
-#include <scheduler/lifecycle.hpp>
-#include <scheduler/scheduler.hpp>
+#include <commands/worker/scheduler/lifecycle.hpp>
+#include <commands/worker/scheduler/scheduler.hpp>
 
 #include <simulation/tasks/conduct.hpp>
 #include <simulation/tasks/end_conduct.hpp>

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include <task_format/format.hpp>
+#include <common/task_format/format.hpp>
 
 #include <simulation/tasks/plans.hpp>
 #include <simulation/tasks/regressions.hpp>

@@ -1,0 +1,70 @@
+#include "tools/support/delivered.hpp"
+
+#include <commands/worker/runners/metadata.hpp>
+#include <commands/worker/runners/task_environment.hpp>
+#include <commands/worker/task.hpp>
+#include <common/task_format/task_line.hpp>
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <ctime>
+#include <functional>
+#include <limits>
+#include <string>
+
+/// The cost of a header must not depend on their number. As in tests/bench/scaling, the measure is
+/// the ratio of CPU times, each the lowest of several rounds.
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// `count` headers, as many fields in a nested table, and eight times as many lines of history.
+delivery task_with_headers(std::size_t count) {
+    table headers;
+    for (std::size_t each = 0; each < count; ++each)
+        headers.append("h" + std::to_string(each), "v");
+    const table nested = headers;
+    headers.append("nested", nested).append("task-history", std::string(8 * count, '\n'));
+    return delivered(headers);
+}
+
+double cpu_per_header(std::size_t count, const std::function<void(const delivery&)>& work) {
+    const delivery task = task_with_headers(count);
+    std::clock_t least = std::numeric_limits<std::clock_t>::max();
+    for (int round = 0; round < 3; ++round) {
+        const std::clock_t before = std::clock();
+        work(task);
+        least = std::min(least, std::clock() - before);
+    }
+    return static_cast<double>(least) / static_cast<double>(count);
+}
+
+/// A quadratic cost has a ratio of 32.
+void check_linear(const std::function<void(const delivery&)>& work) {
+    CHECK(cpu_per_header(8000, work) <= 6 * cpu_per_header(250, work));
+}
+
+} // namespace
+
+TEST_CASE("a command's metadata and variables are linear in the headers") {
+    check_linear([](const delivery& task) {
+        const task_info info = describe_task(task, "id");
+        CHECK(metadata_json(info).size() > task_environment(info).size());
+    });
+}
+
+TEST_CASE("a task's JSON line is linear in the headers") {
+    check_linear([](const delivery& task) {
+        std::string line;
+        append_task_line(line, task);
+    });
+}
+
+TEST_CASE("the copy of a failed task is linear in the headers") {
+    check_linear([](const delivery& task) {
+        CHECK(task_copy(task.properties(), failure_note{}, "id", "").properties().headers);
+    });
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,48 @@
+#include <queues/broker/broker_version.hpp>
+
+#include <doctest/doctest.h>
+
+using taskwire::table;
+using taskwire::tools::broker_version;
+using taskwire::tools::dead_letter_warning;
+using taskwire::tools::version_of;
+
+namespace {
+
+broker_version of(const char* version) {
+    const table properties{{"product", "RabbitMQ"}, {"version", version}};
+    return version_of(properties);
+}
+
+} // namespace
+
+TEST_CASE("versions are read from the server's properties") {
+    CHECK(of("3.10.8") == broker_version{3, 10, 8});
+    CHECK(of("4.0.5") == broker_version{4, 0, 5});
+    CHECK(of("4.3.0-rc.1") == broker_version{4, 3, 0});
+    CHECK(of("4.3.6+3.g12ab") == broker_version{4, 3, 6});
+    CHECK(of("4") == broker_version{4, 0, 0});
+}
+
+TEST_CASE("versions compare as numbers, not as text") {
+    CHECK(of("3.10.8") > of("3.9.29"));
+    CHECK(of("3.13.7") < of("4.0.0"));
+    CHECK(of("4.3.10") > of("4.3.6"));
+}
+
+TEST_CASE("the version of another product is not taken for RabbitMQ's") {
+    const table lavinmq{{"product", "LavinMQ"}, {"platform", "Crystal 1.20"}, {"version", "4.3.0"}};
+    CHECK(version_of(lavinmq) == broker_version{});
+    CHECK(dead_letter_warning(lavinmq).starts_with("the broker is LavinMQ"));
+    const table renamed{{"product", "Acme"}, {"platform", "Erlang/OTP 27"}, {"version", "4.3.0"}};
+    CHECK(version_of(renamed) == broker_version{4, 3, 0});
+    CHECK(dead_letter_warning(renamed).empty());
+}
+
+TEST_CASE("a broker that does not tell its version counts as the oldest") {
+    CHECK(version_of({}) == broker_version{});
+    CHECK(of("") == broker_version{});
+    CHECK(of("unknown") < of("0.0.1"));
+    const table number{{"version", 4}};
+    CHECK(version_of(number) == broker_version{});
+}

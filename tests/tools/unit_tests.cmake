@@ -1,0 +1,81 @@
+# The unit tests of one folder of tools/, linked only with it and the libraries that it uses.
+function(taskwire_add_folder_test path) # [EXHAUSTIVE] SOURCE...
+    cmake_parse_arguments(PARSE_ARGV 1 test EXHAUSTIVE "" "")
+    list(TRANSFORM test_UNPARSED_ARGUMENTS PREPEND ${path}/ OUTPUT_VARIABLE sources)
+    cmake_path(GET path FILENAME name)
+    add_executable(tools_${name}_test ${sources})
+    target_link_libraries(tools_${name}_test PRIVATE taskwire_test_main taskwire_tools_${name})
+    taskwire_add_unit_test(tools.${name} tools_${name}_test ${test_EXHAUSTIVE})
+endfunction()
+
+taskwire_add_folder_test(common/cli EXHAUSTIVE
+    hide_urls_test.cpp mistakes_test.cpp program_test.cpp shared_options_test.cpp)
+taskwire_add_folder_test(common/console
+    duration_histogram_test.cpp log_histogram_test.cpp progress_test.cpp rate_meter_test.cpp
+    redrawn_line_test.cpp summary_test.cpp terminal_test.cpp)
+taskwire_add_folder_test(common/health
+    health_test.cpp)
+taskwire_add_folder_test(common/input
+    input_reader_test.cpp json_task_test.cpp original_values_test.cpp records_test.cpp)
+taskwire_add_folder_test(common/io
+    end_signals_test.cpp)
+taskwire_add_folder_test(common/process
+    answer_scanner_test.cpp child_ending_test.cpp child_output_test.cpp child_test.cpp
+    environment_test.cpp interpreter_test.cpp line_merger_test.cpp output_tail_test.cpp
+    spawn_test.cpp)
+taskwire_add_folder_test(common/task_format
+    delay_test.cpp message_builder_test.cpp message_id_test.cpp postponement_test.cpp
+    property_builder_test.cpp queue_plan_test.cpp roll_call_test.cpp task_copy_test.cpp
+    task_line_test.cpp task_parser_test.cpp task_selection_test.cpp)
+taskwire_add_folder_test(common/units
+    duration_test.cpp number_test.cpp size_test.cpp time_point_test.cpp)
+
+taskwire_add_folder_test(queues/broker
+    advice_test.cpp broker_version_test.cpp file_name_test.cpp policy_test.cpp
+    queue_traits_test.cpp)
+taskwire_add_folder_test(queues/management
+    api_url_test.cpp)
+taskwire_add_folder_test(queues/stats
+    completion_test.cpp hidden_tasks_test.cpp refusal_cache_test.cpp status_text_test.cpp)
+
+taskwire_add_folder_test(commands/bench
+    options_test.cpp parts_test.cpp)
+taskwire_add_folder_test(commands/failed
+    error_summary_test.cpp failed_task_test.cpp listing_test.cpp options_test.cpp
+    selection_test.cpp)
+taskwire_add_folder_test(commands/producer
+    delimiter_test.cpp kept_input_test.cpp loss_detector_test.cpp options_test.cpp results_test.cpp
+    task_ledger_test.cpp)
+target_compile_definitions(tools_producer_test PRIVATE TASKWIRE_VERSION="${PROJECT_VERSION}")
+taskwire_add_folder_test(commands/schedule
+    crontab_test.cpp planner_test.cpp)
+target_sources(tools_schedule_test PRIVATE ../simulation/schedulers_test.cpp)
+taskwire_add_folder_test(commands/top
+    top_view_test.cpp trend_test.cpp)
+taskwire_add_folder_test(commands/topology
+    options_test.cpp policy_audit_test.cpp)
+target_compile_definitions(tools_topology_test PRIVATE
+    TASKWIRE_POLICY_PAGE="${PROJECT_SOURCE_DIR}/tools/docs/hosted-brokers.md")
+taskwire_add_folder_test(commands/worker
+    header_scaling_test.cpp stop_watchdog_test.cpp task_test.cpp options/command_check_test.cpp
+    options/options_test.cpp publish/failing_replies_test.cpp report/event_text_test.cpp
+    report/metrics_test.cpp report/statistics_test.cpp runners/body_writer_test.cpp
+    runners/command_output_test.cpp runners/metadata_test.cpp runners/substitution_test.cpp
+    runners/task_environment_test.cpp runners/task_fields_test.cpp runners/verdict_test.cpp
+    services/queue_health_test.cpp scheduler/finished_tasks_test.cpp
+    scheduler/retry_policy_test.cpp)
+taskwire_add_folder_test(commands/worker/scheduler
+    access_test.cpp breaker_test.cpp cancellation_test.cpp child_supervisor_test.cpp
+    consumer_set_test.cpp crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp
+    lease_state_test.cpp lifecycle_test.cpp lost_deliveries_test.cpp outbox_test.cpp pause_test.cpp
+    poller_test.cpp prefetch_test.cpp recognition_test.cpp results_test.cpp scheduler_test.cpp
+    task_history_test.cpp)
+target_sources(tools_scheduler_test PRIVATE ../simulation/shared_limits_test.cpp)
+if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
+    taskwire_add_test(tools.scheduler-boundary fast
+        COMMAND ${PROJECT_SOURCE_DIR}/tests/proto/boundary_test.sh
+            $<TARGET_FILE:taskwire_tools_scheduler> ${CMAKE_NM})
+endif()
+
+taskwire_add_folder_test(main
+    option_values_test.cpp)

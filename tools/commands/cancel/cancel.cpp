@@ -1,0 +1,403 @@
+#include <commands/cancel/cancel.hpp>
+
+#include <commands/cancel/cancel_call.hpp>
+#include <commands/cancel/options.hpp>
+#include <common/io/confirmation.hpp>
+#include <common/io/escalate.hpp>
+#include <common/io/host_name.hpp>
+#include <common/task_format/task_parser.hpp>
+#include <common/units/number.hpp>
+#include <queues/admin/work_queue_pass.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <taskwire/printable.hpp>
+#include <taskwire/wire.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <fmt/format.h>
+
+#include <csignal>
+#include <ctime>
+#include <memory>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+/// True if `id` is a selected id followed by `.N`, which each --then appends.
+bool is_chained_from(const task_selection& selection, std::string_view id) {
+    while (selection.find_id(id) == nullptr) {
+        const std::size_t dot = id.find_last_not_of("0123456789");
+        if (dot == std::string_view::npos || id[dot] != '.' || dot + 1 == id.size())
+            return false;
+        id = id.substr(0, dot);
+        if (selection.find_id(id) != nullptr)
+            return true;
+    }
+    return false;
+}
+
+/// Follows the way that tasks take, so that none escapes: first the workers, which from then on
+/// cancel what they receive, then the retry queues, and last the work queue.
+/// *Lifetimes*: what it gets by reference is borrowed.
+class canceller {
+  public:
+    canceller(session& run, const cancel_options& options)
+        : session_(run),
+          options_(options),
+          queue_(options.queue),
+          search_(options.selection),
+          reader_(run.pool(), options.reader),
+          workers_(run, reader_.locator(), queue_, options.selection, options.reader.answer_time,
+                   [this](const found_task& task, const std::string& worker) {
+                       record(task.id, task.is_running ? "running" : "prefetched", worker);
+                   }),
+          signals_(run.executor()) {}
+
+    asio::awaitable<int> cancel() {
+        if (options_.must_ask) {
+            session_.log().line().print(fmt::format("cancel all tasks of '{}' that match, even "
+                                                    "running ones (--dry-run lists them)? [y/N] ",
+                                                    printable(queue_)));
+            const bool is_wanted = co_await await_yes(session_.executor());
+            if (!is_wanted) {
+                session_.log().plain("nothing was cancelled");
+                co_return to_int(exit_code::failed_tasks);
+            }
+        }
+        co_await session_.pool().open_main();
+        if (reader_.api() != nullptr) // a wrong URL must fail before any task is cancelled
+            co_await reader_.api()->queues(queue_);
+        if (!options_.is_dry_run)
+            session_.start_change(
+                "some tasks may be cancelled; run the command again for the rest");
+        signals_.start([this](int number) {
+            signal_ = number;
+            signals_.release();
+            workers_.hurry();
+        });
+        asio::co_spawn(session_.executor(), workers_.keep_alive(), escalate);
+        int exit_status = co_await search_everywhere();
+        const bool may_be_back = workers_.has_lost_worker() || has_met_unknown_reader_;
+        if (exit_status == 0 && signal_ == 0 && may_be_back && !options_.is_dry_run)
+            exit_status = co_await search_everywhere();
+        co_return report(exit_status);
+    }
+
+    void close() {
+        workers_.close();
+        signals_.stop();
+    }
+    const std::string& listing() const { return listing_; }
+
+  private:
+    asio::awaitable<int> search_everywhere() {
+        co_await workers_.announce(options_.is_dry_run ? cancel_mode::find : cancel_mode::cancel);
+        const int exit_status = co_await search_queues();
+        if (!options_.is_dry_run)
+            co_await workers_.await_deliveries();
+        co_await workers_.announce(cancel_mode::end);
+        co_return exit_status;
+    }
+
+    asio::awaitable<int> search_queues() {
+        const std::vector<std::string> names(1, queue_);
+        reader_.refresh();
+        const std::vector<status::queue_status> found = co_await reader_.read(names);
+        const status::queue_status& state = found.front();
+        if (state.problem)
+            co_return session_.report_problems(found);
+        session_.report_unchecked(found);
+        learn_from(state);
+        chained_count_ = 0;
+        int exit_status = 0;
+        for (const auto& [name, count] : state.retry_queues)
+            if (count > 0 && is_lease_of(queue_, name))
+                session_.log().important_warning(fmt::format(
+                    "'{}' was not searched; its task returns when the lease expires", name));
+            else if (count > 0 && exit_status == 0)
+                exit_status = co_await search_queue(name);
+        if (exit_status == 0)
+            exit_status = co_await search_queue(queue_);
+        // It may be a pass that has made no copy yet, and gives its tasks back in a moment.
+        has_met_unknown_reader_ = exit_status == 0 && source_ == queue_ && shared_queue_.empty() &&
+                                  state.workers.empty() && other_consumer_count_ == 0 &&
+                                  (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
+        if (exit_status == 0 && !state.waiting)
+            exit_status = session_.fail(
+                {fmt::format("cannot search all retry queues: {}", fmt::join(state.notes, "; ")),
+                 {},
+                 exit_code::temporary});
+        co_return exit_status;
+    }
+
+    void learn_from(const status::queue_status& state) {
+        failed_queue_ = reader_.failed_queue_for(queue_);
+        for (const worker_report& each : state.workers) {
+            if (options_.reader.failed_queue.empty() && !each.failed_queue.empty())
+                failed_queue_ = each.failed_queue;
+            do_workers_reply_ = do_workers_reply_ || each.replies == true;
+        }
+        has_failed_queue_ = state.failed_queues.contains(failed_queue_);
+        other_consumer_count_ = state.other_consumers().value_or(0);
+        if (other_consumer_count_ > 0)
+            session_.log().important_warning(
+                fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled; "
+                            "they may be other clients, or on a dead node",
+                            queue_, status::count_of(other_consumer_count_, "consumer")));
+    }
+
+    asio::awaitable<int> search_queue(std::string name) {
+        // A queue with a single active consumer cannot be read, which does no harm if it is empty.
+        const auto counts = co_await read_counts(reader_.connection(), name);
+        if (signal_ != 0 || (counts && counts->ready == 0 && counts->consumers > 0))
+            co_return 0;
+        pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
+        source_ = name;
+        const browse::pass_plan plan{.queue = name,
+                                     .visit = std::bind_front(&canceller::visit, this),
+                                     .make_room = [this] { return settle(); },
+                                     .conclude = [this] { return settle(); }};
+        const pass_planner planner = std::bind_front(&canceller::adapt, this);
+        int exit_status =
+            co_await pass_over(session_, session_.pool().main(), *pass_, plan, planner);
+        if (problem_)
+            exit_status = session_.fail(*problem_);
+        if (exit_status == 0 && !check_search_is_complete(session_.log(), *pass_, name))
+            exit_status = to_int(exit_code::temporary);
+        if (pass_->has_overlapped())
+            shared_queue_ = name;
+        if (exit_status == 0 && name != queue_ && pass_->replaced_count() > 0) {
+            const auto length = co_await pass_->reader().count_now();
+            if (length > pass_->replaced_count())
+                session_.log().warning(fmt::format(
+                    "tasks entered '{}' while it was read, so older ones may wait for them", name));
+        }
+        co_return exit_status;
+    }
+
+    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+        if (source.name != queue_) {
+            plan.keeping.copy = browse::copy_for_retry_queue;
+        } else if (!source.is_ours && !options_.copies) {
+            if (!source.is_requeue_free)
+                return advice{
+                    fmt::format("'{}' was not read: it may belong to another application, and on "
+                                "this broker a search would alter its other messages",
+                                queue_),
+                    "--copy allows that; see taskwire peek --help", exit_code::configuration};
+            if (!options_.is_dry_run && !has_failed_queue_ &&
+                failed_queue_ == failed_queue_of(queue_))
+                return advice{
+                    fmt::format("'{}' was not read: it may belong to another application, and '{}' "
+                                "would mark it as a queue of tasks",
+                                queue_, failed_queue_),
+                    "give another name with --failed-queue, or --copy if taskwire workers serve it",
+                    exit_code::configuration};
+            plan.keeping.copy = nullptr;
+        }
+        plan_search(*pass_, plan);
+        return std::nullopt;
+    }
+
+    /// After a problem the pass goes on, because that keeps the order of the queue.
+    asio::awaitable<void> visit(browse::read_task task) {
+        const bool is_selected =
+            signal_ == 0 && !problem_ && options_.selection.matches(task.message);
+        if (is_selected && !options_.is_dry_run) {
+            const auto selected = std::make_shared<browse::read_task>(std::move(task));
+            co_await move_to_failed_queue(selected);
+            co_return;
+        }
+        if (is_selected)
+            record(task.message);
+        else if (options_.selection.ids)
+            note_if_chained(task_id_of(task.message));
+        pass_->keep(std::move(task));
+    }
+
+    /// Users can choose such ids too, so the task is not cancelled.
+    void note_if_chained(const std::string& id) {
+        if (!is_chained_from(options_.selection, id))
+            return;
+        ++chained_count_;
+        session_.log().detail(fmt::format("not cancelled: {} in {}", id, source_));
+    }
+
+    asio::awaitable<void> move_to_failed_queue(std::shared_ptr<browse::read_task> task) {
+        control_channel& outlet = pass_->copies();
+        if (!std::exchange(has_failed_queue_, true))
+            co_await create_failed_queue(reader_.connection(), failed_queue_);
+        co_await outlet.ready();
+        const delivery& message = task->message;
+        failure_note note{.attempt = attempt_of(message.properties()) - 1,
+                          .error = std::string(cancelled_error),
+                          .host = host_name(),
+                          .failed_at_s = static_cast<std::uint64_t>(std::time(nullptr)),
+                          .queue = queue_,
+                          .origin = origin_of(message)};
+        if (note.origin.routing_key == source_) // a delayed task starts in a retry queue
+            note.origin.routing_key = queue_;
+        task_copy copy(message.properties(), note, "", outlet.login());
+        if (wire::measure(copy.properties()).size <= browse::small_properties_size_max) {
+            outlet.publish(
+                failed_queue_, copy.properties(), message.body(),
+                [this, task](const publish_outcome& outcome) { on_copied(*task, outcome); });
+            co_return;
+        }
+        publish_outcome outcome =
+            co_await outlet.publish(failed_queue_, copy.message(), message.body());
+        while (outcome.code() == errc::header_exceeds_frame_max && copy.shrink())
+            outcome = co_await outlet.publish(failed_queue_, copy.message(), message.body());
+        on_copied(*task, outcome);
+    }
+
+    void on_copied(browse::read_task& task, const publish_outcome& outcome) {
+        if (outcome.confirmed())
+            return copied_.push_back(std::move(task));
+        pass_->keep(std::move(task));
+        if (outcome.code() == reply_code::access_refused)
+            problem_ = advise(outcome.code(), outcome.text(), session_.context(failed_queue_));
+        else if (!problem_)
+            problem_ = {fmt::format("'{}' did not accept a task: {} ({})", failed_queue_,
+                                    to_string(outcome.what()), outcome.text()),
+                        "it may be full or unavailable; the remaining tasks were not cancelled",
+                        exit_code::temporary};
+    }
+
+    /// As in a worker: first the copy is confirmed, then the reply, and then the original goes.
+    asio::awaitable<void> settle() {
+        co_await pass_->copies().drain();
+        const std::vector<browse::read_task> tasks = std::exchange(copied_, {});
+        for (const browse::read_task& each : tasks)
+            co_await send_reply(each.message);
+        co_await pass_->copies().drain();
+        for (const browse::read_task& each : tasks) {
+            record(each.message);
+            if (each.message.redelivered() && crash_marks_of(each.message).counted != 0U &&
+                source_ == queue_)
+                session_.log().warning_once(
+                    "a cancelled task had been delivered before; if its worker has just lost the "
+                    "connection, its command may still be running");
+            pass_->reader().acknowledge(each.where, [this](settle_result result) {
+                if (result != settle_result::sent)
+                    problem_ = {"the broker has taken cancelled tasks back, so they may still run",
+                                "run the command again", exit_code::temporary};
+            });
+        }
+    }
+
+    asio::awaitable<void> send_reply(const delivery& task) {
+        const spec::basic::properties request = task.properties();
+        const std::string_view address = request.reply_to.value_or("");
+        if (address.empty() || (!do_workers_reply_ && !is_reply_queue(address)))
+            co_return;
+        co_await pass_->copies().ready();
+        const std::string id = task_id_of(task);
+        const table headers =
+            make_reply_headers({.task_id = id,
+                                .error = cancelled_error,
+                                .attempt = static_cast<std::int64_t>(attempt_of(request))});
+        const spec::basic::properties properties{.headers = headers.view(),
+                                                 .delivery_mode = 2,
+                                                 .correlation_id =
+                                                     request.correlation_id.value_or(id)};
+        pass_->copies().publish(address, properties, "", [this](const publish_outcome& outcome) {
+            if (!outcome.confirmed() && outcome.what() != publish_outcome::kind::returned)
+                session_.log().warning_once("a reply was not accepted, so a producer may go on "
+                                            "waiting for a cancelled task");
+        });
+    }
+
+    void record(const delivery& task) {
+        const bool is_due =
+            source_ == queue_ && delay_of(task, std::chrono::system_clock::now()).time.count() <= 0;
+        const char* const waiting = attempt_of(task.properties()) > 1 ? "retrying" : "delayed";
+        record(task_id_of(task), is_due ? "ready" : waiting, source_);
+    }
+
+    void record(const std::string& id, std::string_view state, const std::string& place) {
+        search_.note_found(id);
+        ++counts_[state];
+        if (options_.is_dry_run)
+            listing_ += fmt::format("{}\t{}\t{}\n", printable(id), state, printable(place));
+        else if (session_.log().verbosity() > 0)
+            session_.log().detail(fmt::format("cancelled {}: {} in {}", id, state, place));
+    }
+
+    int report(int exit_status) {
+        reporter& log = session_.log();
+        if (!workers_.report() && exit_status == 0)
+            exit_status = to_int(exit_code::temporary);
+        if (signal_ != 0) {
+            log.important_warning("interrupted before the search was complete");
+            exit_status = signal_ == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);
+        }
+        if (!shared_queue_.empty() &&
+            !check_overlap(log, shared_queue_, options_.selection, search_) && exit_status == 0)
+            exit_status = to_int(exit_code::temporary);
+        if (chained_count_ > 0)
+            log.important_warning(fmt::format(
+                "not cancelled: {} that --then seems to have chained from a selected id; give "
+                "their own ids, ID.N, which -v lists",
+                status::count_of(chained_count_, "task")));
+        const bool has_reached_all = workers_.has_reached_all() && other_consumer_count_ == 0;
+        const std::string searched = fmt::format(
+            "{} task of '{}'", has_reached_all ? "waiting or running" : "reachable", queue_);
+        if (exit_status == 0 && !search_.report(log, searched)) {
+            log.info("taskwire failed lists the tasks that have already failed or been cancelled");
+            exit_status = to_int(exit_code::failed_tasks);
+        }
+        if (exit_status == 0 && !has_reached_all && !options_.selection.ids)
+            exit_status = to_int(exit_code::temporary);
+        if (counts_.empty())
+            return exit_status;
+        std::vector<std::string> states;
+        states.reserve(counts_.size());
+        for (const auto& [state, count] : counts_)
+            states.push_back(fmt::format("{} {}", grouped(count), state));
+        log.plain(
+            fmt::format(
+                "{} {}: {}{}", options_.is_dry_run ? "found" : "cancelled",
+                status::count_of(search_.found_count(), "task"), fmt::join(states, ", "),
+                options_.is_dry_run || failed_queue_.empty() ? "" : "; moved to " + failed_queue_),
+            exit_status != 0);
+        return exit_status;
+    }
+
+    session& session_;
+    const cancel_options& options_;
+    std::string queue_;
+    task_search search_;
+    status::status_reader reader_;
+    cancel_call workers_;
+    end_signals signals_;
+    std::string failed_queue_;
+    std::unique_ptr<browse::queue_pass> pass_;
+    std::string source_;                    // the queue of that pass
+    std::vector<browse::read_task> copied_; // to the failed queue, but not yet acknowledged
+    std::optional<advice> problem_;
+    std::map<std::string_view, std::uint64_t> counts_; // by state
+    std::string listing_;
+    std::string shared_queue_; // with another pass
+    std::uint64_t chained_count_ = 0;
+    std::uint64_t other_consumer_count_ = 0;
+    int signal_ = 0;
+    bool has_met_unknown_reader_ = false; // of a queue without workers
+    bool has_failed_queue_ = false;
+    bool do_workers_reply_ = false;
+};
+
+} // namespace
+
+int run_cancel(const invocation& call) {
+    const std::optional<cancel_options> options = parse_cancel_options(call);
+    if (!options)
+        return to_int(exit_code::ok);
+    session run(call, options->shared);
+    canceller tasks(run, *options);
+    const int exit_status = run.run(tasks.cancel(), [&tasks] { tasks.close(); });
+    return print(tasks.listing()) ? exit_status : exit_by_signal(SIGPIPE);
+}
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,80 @@
+#pragma once
+
+#include <common/io/async_mutex.hpp>
+#include <queues/admin/session.hpp>
+#include <queues/stats/roll_call_locator.hpp>
+#include <queues/stats/roll_caller.hpp>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::admin {
+
+/// The roll calls of `taskwire cancel`. They give the selection to each worker, also to one that
+/// starts meanwhile, renew it, and collect the tasks that the workers have found.
+/// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
+/// *Thread safety*: none; everything on the strand.
+class cancel_call {
+  public:
+    /// Gets each task once, with the name of its worker.
+    using task_handler = std::function<void(const found_task&, const std::string&)>;
+
+    /// *Errors*: throws usage_error if the selection does not fit into a request.
+    cancel_call(session& run, status::roll_call_locator& locator, std::string queue,
+                const task_selection& selection, std::chrono::milliseconds answer_time,
+                task_handler on_found);
+
+    /// Returns when the workers have the selection, and no selected task is on its way to a queue.
+    /// With cancel_mode::end, it also awaits the cancelled tasks. *Errors*: throws taskwire::error.
+    asio::awaitable<void> announce(cancel_mode mode);
+    /// Tasks that have left the queue can still be on their way to a worker. So this keeps the
+    /// selection in force until the workers stop finding tasks, or for a few seconds.
+    asio::awaitable<void> await_deliveries();
+    /// Renews the selection until close().
+    asio::awaitable<void> keep_alive();
+    /// Ends all waiting for tasks.
+    void hurry() { is_hurried_ = true; }
+    void close();
+
+    /// True if a worker has left with selected tasks, which may be back in the queue.
+    bool has_lost_worker() const { return has_lost_worker_; }
+    bool has_reached_all() const { return refusals_.empty() && problem_.empty(); }
+    /// Warns of workers that have not taken part. Returns false if one has not finished.
+    bool report() const;
+
+  private:
+    asio::awaitable<void> ask();
+    asio::awaitable<void> find_listeners(status::roll_call& call);
+    void add_answer(const worker_report& answer);
+    /// The first part of the selection that some worker lacks.
+    std::uint64_t next_part() const;
+    bool is_settled(const cancel_progress& progress) const;
+
+    struct participant {
+        std::string name;
+        cancel_progress progress;
+        bool has_answered = true; // the last roll call
+    };
+
+    session& session_;
+    status::roll_call_locator& locator_;
+    std::string queue_;
+    std::chrono::milliseconds answer_time_;
+    task_handler on_found_;
+    std::vector<task_selection> parts_;
+    cancel_request request_;
+    status::roll_caller caller_;
+    async_mutex asking_;
+    wake_up closed_;
+    std::map<std::string, participant> workers_;  // by id
+    std::map<std::string, std::string> refusals_; // by the name of the worker
+    std::string problem_;                         // of the last roll call
+    bool has_lost_worker_ = false;
+    bool is_hurried_ = false;
+    bool is_closed_ = false;
+};
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,356 @@
+#include <commands/delete/delete.hpp>
+
+#include <commands/delete/state_queues.hpp>
+#include <common/cli/takes.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_parser.hpp>
+#include <queues/admin/work_queue_pass.hpp>
+#include <queues/broker/pause_marker.hpp>
+#include <queues/broker/queue_stats.hpp>
+#include <queues/broker/schedule_queue.hpp>
+#include <queues/browse/queue_pass.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <set>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+/// A longer queue is not searched for the names of lease queues.
+constexpr std::uint64_t searched_count_max = 100'000;
+constexpr std::chrono::milliseconds search_silence_max{1'000};
+
+struct delete_options {
+    shared_options shared;
+    status::reader_options reader = {
+        .retries = {}, .counts_leftovers = true, .tries_round_delays = true};
+    bool takes_schedules = false;
+    bool is_confirmed = false;
+};
+
+command_help delete_help() {
+    return {
+        .summary = "delete a queue and everything that belongs to it",
+        .usage = {"[OPTIONS] QUEUE"},
+        .examples = {{"taskwire delete mails", "shows what would be lost, and asks"},
+                     {"taskwire delete -y mails", "does not ask"},
+                     {"taskwire delete --retry 7s mails", "if the workers had unusual delays"}},
+        .description =
+            {"This deletes QUEUE with its tasks, its failed, retry and lease queues, its pause "
+             "marker and the shared limits of that name. It refuses while workers or other "
+             "consumers are connected.",
+             "Queues can share a failed queue. So QUEUE.failed stays if it has tasks that did not "
+             "come from QUEUE, and a failed queue with another name always stays.",
+             "Without --api-url, retry queues are found if their delay is a round number or "
+             "is in --retry. The lease queue of a killed worker is found once its task has "
+             "returned to QUEUE."},
+        .common_options = {"--yes", "--retry", "--url"},
+        .statuses =
+            with_usual_statuses({{"0", "The queue was deleted."},
+                                 {"1", "You did not confirm, and nothing was deleted."},
+                                 {"75", "The queue is in use, or the outcome is unknown."}}),
+    };
+}
+
+command_table table_of(delete_options& out) {
+    command_table table = make_table(
+        "delete", delete_help(),
+        with_reader_options(
+            {{"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"},
+             {"--schedules", takes::nothing(out.takes_schedules),
+              "Also delete the state of its schedules",
+              "A queue that has schedules is not deleted without this option. Stop the schedulers "
+              "first: this command cannot see them."}},
+            out.reader),
+        out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
+}
+
+/// The queues to delete, with their counts.
+std::vector<text_row> parts_of(const status::queue_status& of) {
+    std::vector<text_row> result;
+    result.reserve(of.retry_queues.size() + 2);
+    for (const auto& [name, count] : of.retry_queues)
+        result.push_back({name, status::spell_count(count)});
+    if (!of.failed_queues.empty())
+        result.push_back({failed_queue_of(of.queue), status::spell_count(of.failed)});
+    if (!of.problem)
+        result.push_back({of.queue, status::spell_count(of.ready)});
+    return result;
+}
+
+std::string render_parts(const status::queue_status& of, const state_queues& state) {
+    std::vector<text_row> rows = parts_of(of);
+    if (state.has_schedule)
+        rows.insert(rows.begin(), text_row{schedule_queue_of(of.queue), "-"});
+    for (const std::string& each : state.of_limits)
+        rows.insert(rows.begin(), text_row{each, "-"});
+    rows.push_back({"QUEUE", "TASKS"});
+    std::ranges::reverse(rows);
+    return join_lines(align_rows(rows, "<>"));
+}
+
+std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
+                                           const state_queues& state,
+                                           const delete_options& options) {
+    const bool has_leftovers =
+        of.state == status::queue_state::missing &&
+        (of.is_paused == true || state.has_schedule || !state.of_limits.empty() ||
+         !state.limits_in_use.empty() || !parts_of(of).empty());
+    if (of.problem && !has_leftovers)
+        return of.problem;
+    const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
+    if (workers > 0)
+        return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
+                                  status::count_of(workers, "worker")),
+                      "stop them first; taskwire status lists the workers", exit_code::temporary};
+    if (of.consumers > 0U)
+        return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
+                                  status::count_of(of.consumers.value_or(0), "consumer")),
+                      fmt::format("stop them first; {}", status::dead_node_hint),
+                      exit_code::temporary};
+    if (!state.limits_in_use.empty())
+        return advice{
+            fmt::format("nothing was deleted: workers are using '{}'", state.limits_in_use.front()),
+            "stop all workers with that limit first", exit_code::temporary};
+    if (of.coverage != status::roll_call_coverage::complete)
+        return advice{"nothing was deleted: " + status::describe_gap(of.queue, of.coverage),
+                      "try again when that node is running", exit_code::unavailable};
+    if (!of.notes.empty())
+        return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
+    if (state.has_schedule && !options.takes_schedules)
+        return advice{fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
+                                  "may still be running",
+                                  of.queue),
+                      "stop each taskwire schedule for this queue, then add --schedules",
+                      exit_code::temporary};
+    return std::nullopt;
+}
+
+std::uint64_t task_count_of(const status::queue_status& of) {
+    return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
+}
+
+asio::awaitable<std::optional<advice>> check_for_owner(control_channel& by, std::string queue) {
+    const std::string owner = owner_of(queue);
+    if (owner.empty())
+        co_return std::nullopt;
+    const auto counts = co_await read_counts(by, owner);
+    if (!counts)
+        co_return std::nullopt;
+    co_return advice{
+        fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
+        "taskwire purge deletes tasks, and taskwire topology --prune deletes unused retry queues",
+        exit_code::configuration};
+}
+
+/// A lease queue has a random name, which only its task knows. This consumes the tasks.
+asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connect_options& to,
+                                                         std::string queue, std::uint64_t ready) {
+    std::set<std::string> result;
+    const queue_kind kind = co_await read_queue_kind(on, queue, to);
+    if (kind == queue_kind::stream)
+        co_return result;
+    consumer_options options;
+    options.prefetch_count = 100;
+    options.on_overflow = on_overflow::stop_reading;
+    const consumer tasks = co_await on.open_consumer(queue, options);
+    for (; ready > 0; --ready) {
+        const std::optional<delivery> task = co_await tasks.next_within(search_silence_max);
+        if (!task)
+            break;
+        if (is_lease_of(queue, lease_of(*task)))
+            result.emplace(lease_of(*task));
+        tasks.ack(task->id(), [](settle_result) {});
+    }
+    co_await tasks.close();
+    co_return result;
+}
+
+/// A declaration needs the same permission as a deletion, and fails before anything is lost.
+asio::awaitable<bool> require_deletable(side_channel on, std::string queue) {
+    const spec::queue::declare existing{.queue = queue, .durable = true};
+    try {
+        co_await on.request(existing);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::precondition_failed &&
+            (fault.code() != reply_code::internal_error ||
+             !refusal_may_overflow(queue, on.broker())))
+            throw;
+    }
+    co_return true;
+}
+
+asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
+    const spec::queue::delete_ order{.queue = queue};
+    co_await by.request(order);
+}
+
+/// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
+/// missing queue.
+asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
+                                        const status::queue_status& of) {
+    if (!of.is_complete() && of.ready > 0U && of.ready <= searched_count_max) {
+        co_await by.disconnect(); // connections may be limited
+        const client on = co_await run.pool().open_main();
+        const std::set<std::string> leases =
+            co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
+        co_await run.pool().disconnect(purpose::main);
+        for (const std::string& each : leases)
+            co_await delete_one(by, each);
+    }
+    for (const auto& each : of.retry_queues)
+        co_await delete_one(by, each.first);
+    if (!of.problem)
+        co_await delete_one(by, of.queue);
+    if (of.is_paused == true)
+        co_await write_pause(by, of.queue, false);
+}
+
+/// A worker records the queue in which a task has failed, and the broker does so for a dead letter.
+bool has_failed_in(const delivery& task, const std::string& queue) {
+    if (const std::string source = source_queue_of(task); !source.empty())
+        return source == queue;
+    const auto death =
+        task.headers().find(std::string(broker_headers::first_death_prefix) + "queue");
+    const std::string source(death ? death->as_string().value_or("") : "");
+    return source == queue || owner_of(source) == queue;
+}
+
+struct failed_counts {
+    std::uint64_t deleted = 0;
+    std::uint64_t kept = 0;
+};
+
+asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::string& queue,
+                                       failed_counts& counts, browse::read_task task) {
+    if (has_failed_in(task.message, queue)) {
+        ++counts.deleted;
+        pass.reader().acknowledge(task.where, [](settle_result) {});
+    } else {
+        ++counts.kept;
+        pass.keep(std::move(task));
+    }
+    co_return;
+}
+
+/// Deletes the failed tasks of this queue, and the failed queue unless others use it.
+asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
+                                         const status::queue_status& of, failed_counts& counts) {
+    const std::string name = failed_queue_of(of.queue);
+    if (of.failed != 0U) {
+        co_await by.disconnect();
+        browse::queue_pass pass(run.pool(), run.log());
+        const browse::pass_plan plan{.queue = name,
+                                     .on_alarm = browse::alarm_rule::requeue,
+                                     .visit =
+                                         std::bind_front(sort_failed_task, std::ref(pass),
+                                                         std::cref(of.queue), std::ref(counts))};
+        const client none;
+        const int exit_status = co_await pass_over(run, none, pass, plan, requeue_foreign_messages);
+        if (exit_status != 0)
+            co_return exit_status;
+    }
+    const auto left = co_await read_counts(by, name);
+    if (counts.kept > 0 || (left && (left->ready > 0 || left->consumers > 0)))
+        run.log().warning(fmt::format("'{}' stays, because it has a reader, or tasks that may "
+                                      "belong to other queues; to remove it: taskwire delete {}",
+                                      name, shell_operands({name})));
+    else
+        co_await delete_one(by, name);
+    co_return to_int(exit_code::ok);
+}
+
+asio::awaitable<int> delete_parts(session& run, control_channel& by, const status::queue_status& of,
+                                  const state_queues& state) {
+    std::vector<std::string> parts;
+    for (const text_row& each : parts_of(of))
+        parts.push_back(each.front());
+    const bool are_deletable = co_await request_side_by_side(by, parts, require_deletable);
+    if (!are_deletable)
+        for (const std::string& each : parts)
+            co_await require_deletable(by, each);
+    run.start_change("the queues may still be deleted; run the command again to delete the rest");
+    co_await delete_work_queue(run, by, of);
+    if (state.has_schedule)
+        co_await delete_one(by, schedule_queue_of(of.queue));
+    for (const std::string& each : state.of_limits)
+        co_await delete_one(by, each);
+    if (!state.of_limits.empty())
+        run.log().info(fmt::format("deleted the shared limits of '{}'", of.queue));
+    failed_counts failed;
+    int exit_status = to_int(exit_code::ok);
+    if (!of.failed_queues.empty())
+        exit_status = co_await delete_failed_queue(run, by, of, failed);
+    run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
+                                of.queue, status::spell_count(of.ready.value_or(0)),
+                                status::spell_count(of.waiting),
+                                status::spell_count(failed.deleted)));
+    if (!of.is_complete())
+        run.log().info(fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
+                                   "'{0}.retry.*' may remain; delete finds those with --api-url",
+                                   of.queue));
+    co_return exit_status;
+}
+
+asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
+                                  std::vector<std::string> names, const delete_options& options) {
+    control_channel& by = reader.connection();
+    std::optional<advice> obstacle = co_await check_for_owner(by, names.front());
+    if (obstacle)
+        co_return run.fail(*obstacle);
+    std::vector<status::queue_status> found = co_await reader.read(names);
+    state_queues state = co_await find_state_queues(reader, found.front());
+    const std::uint64_t shown = task_count_of(found.front());
+    if (!options.is_confirmed && !obstacle_to_deleting(found.front(), state, options)) {
+        const std::string question =
+            render_parts(found.front(), state) + "\ndelete these queues with their tasks?";
+        const bool is_wanted = co_await run.confirm_deletion(question);
+        if (!is_wanted)
+            co_return to_int(exit_code::failed_tasks);
+        reader.refresh(); // a worker or a producer may have started meanwhile
+        found = co_await reader.read(names);
+        state = co_await find_state_queues(reader, found.front());
+    }
+    const status::queue_status& of = found.front();
+    obstacle = obstacle_to_deleting(of, state, options);
+    if (!obstacle && task_count_of(of) > shown)
+        obstacle = {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
+                                status::count_of(task_count_of(of), "task"), shown),
+                    "stop its producers first", exit_code::temporary};
+    if (obstacle)
+        co_return run.fail(*obstacle);
+    const int exit_status = co_await delete_parts(run, by, of, state);
+    co_return exit_status;
+}
+
+} // namespace
+
+int run_delete(const invocation& call) {
+    delete_options options;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false);
+    if (!queues)
+        return to_int(exit_code::ok);
+    if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
+        throw usage_error("delete needs --yes when stdin is not a terminal");
+    session run(call, options.shared);
+    const std::string failed = std::exchange(options.reader.failed_queue, {});
+    if (!failed.empty() && failed != failed_queue_of(queues->front()))
+        run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
+    status::status_reader reader(run.pool(), options.reader);
+    return run.run(delete_queue(run, reader, *queues, options));
+}
+
+command_table delete_table() {
+    static delete_options options;
+    return table_of(options);
+}
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,93 @@
+#include <commands/delete/state_queues.hpp>
+
+#include <common/task_format/format.hpp>
+#include <common/task_format/limit_queues.hpp>
+#include <queues/broker/queue_stats.hpp>
+#include <queues/broker/schedule_queue.hpp>
+
+#include <set>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+/// True if the queue is missing, or the user may not configure it.
+bool is_out_of_reach(const error& why, const std::string& queue, const control_channel& by) {
+    return (is_channel_error(why) && !is_away(why)) ||
+           (why.code() == reply_code::internal_error && refusal_may_overflow(queue, by.broker()));
+}
+
+asio::awaitable<bool> has_schedule_queue(control_channel& by, const status::queue_status& of) {
+    const std::string name = schedule_queue_of(of.queue);
+    if (name.size() > short_string_size_max)
+        co_return false;
+    try {
+        const side_channel on(by);
+        co_await read_queue_counts(on, name);
+        const broker_version version = co_await by.version();
+        const std::string difference = co_await declare_schedule_queue(by, of.queue, version);
+        const bool is_ours = difference.empty();
+        co_return is_ours;
+    } catch (const error& why) {
+        if (!is_out_of_reach(why, name, by))
+            throw;
+    }
+    co_return false;
+}
+
+/// A limit also shows workers that have no roll call, or that serve other queues.
+asio::awaitable<void> find_limit(control_channel& by, limit_queues limit,
+                                 const std::set<std::string>& candidates, state_queues& out) {
+    const side_channel on(by);
+    const std::vector<planned_queue> planned = limit.all();
+    std::vector<std::string> found;
+    for (const planned_queue& each : planned) {
+        if (!candidates.contains(each.name()))
+            continue;
+        try {
+            const queue_counts counts = co_await read_queue_counts(on, each.name());
+            const std::string difference = co_await declare(by, each);
+            if (!difference.empty())
+                continue;
+            if (counts.consumers > 0) {
+                out.limits_in_use.push_back(limit.permits.name());
+                co_return;
+            }
+            found.push_back(each.name());
+        } catch (const error& why) {
+            if (!is_out_of_reach(why, each.name(), by))
+                throw;
+        }
+    }
+    out.of_limits.insert(out.of_limits.end(), found.begin(), found.end());
+}
+
+std::vector<limit_queues> limits_named(const std::string& queue) {
+    try {
+        return {plan_limit_queues(queue, false), plan_limit_queues(queue, true)};
+    } catch (const queue_name_error&) { // too long to be the name of a limit
+        return {};
+    }
+}
+
+} // namespace
+
+asio::awaitable<state_queues> find_state_queues(status::status_reader& reader,
+                                                const status::queue_status& of) {
+    state_queues result;
+    if (of.problem && of.state != status::queue_state::missing)
+        co_return result;
+    const std::vector<limit_queues> limits = limits_named(of.queue);
+    std::set<std::string> candidates{schedule_queue_of(of.queue)};
+    for (const limit_queues& limit : limits)
+        for (const planned_queue& each : limit.all())
+            candidates.insert(each.name());
+    candidates = co_await reader.drop_missing(candidates);
+    if (candidates.contains(schedule_queue_of(of.queue)))
+        result.has_schedule = co_await has_schedule_queue(reader.connection(), of);
+    for (const limit_queues& each : limits)
+        co_await find_limit(reader.connection(), each, candidates, result);
+    co_return result;
+}
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,21 @@
+#pragma once
+
+#include <queues/stats/status_reader.hpp>
+
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::admin {
+
+/// The queues that hold the state of a work queue's schedules and shared limits.
+struct state_queues {
+    bool has_schedule = false;
+    std::vector<std::string> of_limits;
+    std::vector<std::string> limits_in_use;
+};
+
+/// Leaves out those that the user may not delete, or that only have the same name.
+asio::awaitable<state_queues> find_state_queues(status::status_reader& reader,
+                                                const status::queue_status& of);
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,23 @@
+#include <commands/failed/copies.hpp>
+
+#include <common/task_format/task_parser.hpp>
+
+#include <optional>
+
+namespace taskwire::tools::failed {
+
+message_copy copy_for_retry(const delivery& task, std::string_view id, std::string_view login) {
+    message_copy copy(task.properties(), id, login);
+    copy.expire_after(std::nullopt);
+    forget_attempts(copy.headers());
+    const auto start = task.headers().find(not_before_header);
+    if (start && previous_error_of(task) == cancelled_error) // it may not be due yet
+        copy.headers().append(not_before_header, *start);
+    return copy;
+}
+
+bool is_altered_by_copying(const delivery& task, std::string_view login) {
+    return was_dead_lettered(task) || task.properties().user_id.value_or(login) != login;
+}
+
+} // namespace taskwire::tools::failed

@@ -1,0 +1,319 @@
+#include <commands/failed/inspection.hpp>
+
+#include <commands/failed/copies.hpp>
+#include <commands/failed/listing.hpp>
+#include <common/io/confirmation.hpp>
+#include <common/io/escalate.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_copy.hpp>
+#include <common/task_format/task_parser.hpp>
+#include <common/units/number.hpp>
+#include <queues/broker/policy.hpp>
+#include <queues/broker/related_queues.hpp>
+#include <queues/browse/unknown_outcome.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <utility>
+
+namespace taskwire::tools::failed {
+
+using browse::read_task;
+
+namespace {
+
+std::uint64_t seconds_since_1970() {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    return static_cast<std::uint64_t>(
+        std::chrono::duration_cast<std::chrono::seconds>(now).count());
+}
+
+/// True if the same will happen to the next task.
+bool concerns_all(const publish_outcome& outcome) {
+    return outcome.what() != publish_outcome::kind::refused ||
+           outcome.code() == errc::channel_closed ||
+           (outcome.code().category() == reply_category() && !refused_size(outcome.text()));
+}
+
+} // namespace
+
+inspection::inspection(asio::io_context& io, failed_options& options, const connect_options& to,
+                       reporter& say)
+    : io_(io),
+      options_(options),
+      say_(say),
+      context_(make_advice_context(say.tool(), to, options.failed_queue)),
+      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
+      pool_(strand_, to, options.shared.url_file, say),
+      pass_(pool_, say),
+      search_(options.tasks),
+      names_(options.ids),
+      now_s_(seconds_since_1970()) {}
+
+inspection_result inspection::run() {
+    const auto on_end = [this](const std::exception_ptr& fault) {
+        pool_.close();
+        say_.line().detach();
+        escalate(fault);
+    };
+    asio::co_spawn(strand_, work(), on_end);
+    io_.run();
+    return std::move(result_);
+}
+
+asio::awaitable<void> inspection::work() {
+    std::optional<error> failure;
+    try {
+        co_await inspect();
+    } catch (const error& fault) {
+        failure.emplace(fault);
+    }
+    if (failure && options_.changes_tasks() && result_.matched > 0 &&
+        failure->code() == errc::request_timed_out)
+        fail(advise_on_change(*failure, context_, "list the failed tasks to see which are left"));
+    else if (failure)
+        fail(advise(*failure, context_));
+    result_.ended_by = pass_.signal();
+    if (has_looked_) {
+        if (!result_.is_cut_short() && !result_.has_reached_limit)
+            result_.missing = options_.tasks.ids ? search_.missing_ids() : names_.missing();
+        result_.ambiguous = names_.ambiguous();
+        if (!result_.ambiguous.empty())
+            result_.shown.clear();
+        if (result_.has_found_none() && say_.verbosity() >= 0)
+            co_await count_waiting();
+    }
+    co_await pool_.disconnect(purpose::main);
+}
+
+asio::awaitable<void> inspection::inspect() {
+    client_ = co_await pool_.open_main();
+    co_await correct_names();
+    const table server = co_await client_.server_properties();
+    const browse::pass_end end = co_await pass_.run(client_, make_plan(version_of(server)));
+    if (end == browse::pass_end::no_such_queue)
+        co_await explain_missing_queue();
+    if (end == browse::pass_end::alarm)
+        fail({fmt::format("{}, so no task of '{}' was read", pass_.alarm(), options_.failed_queue),
+              "try again when the alarm has ended", exit_code::temporary});
+    if (end != browse::pass_end::read)
+        co_return;
+    has_looked_ = true;
+    result_.present = std::max<std::uint64_t>(result_.present, pass_.reader().count().value_or(0));
+    result_.has_company = pass_.has_company();
+    result_.held_elsewhere = pass_.reader().held_elsewhere();
+    if (!options_.ids.empty() && names_.missing().empty()) { // the other tasks do not matter
+        result_.has_company = false;
+        result_.held_elsewhere = 0;
+        result_.skipped.clear();
+    }
+}
+
+/// Messages show QUEUE.failed, so people type that for QUEUE. But a worker may have failed tasks of
+/// such a queue, too.
+asio::awaitable<void> inspection::correct_names() {
+    const std::string work = options_.queue.substr(0, options_.queue.rfind(failed_queue_of("")));
+    const std::string typed = options_.queue;
+    if (work.empty() || failed_queue_of(work) != typed ||
+        options_.failed_queue != failed_queue_of(typed)) {
+        co_return;
+    }
+    const bool has_failed_queue = co_await may_exist(client_, options_.failed_queue);
+    if (!has_failed_queue) {
+        options_.queue = work;
+        options_.failed_queue = typed;
+    }
+}
+
+/// `rm` goes on during an alarm, because it may be what ends the alarm.
+browse::pass_plan inspection::make_plan(const broker_version& version) {
+    using browse::alarm_rule;
+    return {.queue = options_.failed_queue,
+            .keeping = {.copy = browse::copy_to_keep,
+                        .prefers_requeue = is_altered_by_copying,
+                        .safe_policy = safe_policy(options_.queue, context_.vhost, version)},
+            .on_alarm = options_.what == action::retry    ? alarm_rule::refuse
+                        : options_.what == action::remove ? alarm_rule::requeue
+                                                          : alarm_rule::requeue_if_free,
+            .approve = [this] { return is_wanted(); },
+            .visit = [this](read_task task) { return consider(std::move(task)); },
+            .conclude = [this] { return treat_candidates(); }};
+}
+
+asio::awaitable<void> inspection::treat_candidates() {
+    for (read_task& each : candidates_) {
+        failed_task about = describe(each.message);
+        result_.checked -= pass_.skips_rest() ? 1 : 0; // it is unknown whether this one was meant
+        if (!pass_.skips_rest() && names_.is_meant(about.id))
+            co_await treat(std::move(each), std::move(about));
+        else
+            pass_.keep(std::move(each));
+    }
+}
+
+/// No method lists queues, so this asks for the retry queues that the options imply. The result is
+/// only a hint, so an error just ends the count.
+asio::awaitable<void> inspection::count_waiting() {
+    try {
+        const table server = co_await client_.server_properties();
+        const auto queues =
+            retry_queues_of(options_.queue, options_.retries.times, version_of(server));
+        for (const std::string& queue : queues) {
+            const auto ready = co_await count_ready(client_, queue);
+            result_.waiting += ready.value_or(0);
+        }
+    } catch (const error& fault) {
+        say_.detail(fmt::format("cannot count the tasks that wait for a retry: {}", fault.what()));
+    }
+}
+
+/// The failed queue is made when the first task fails, unless a worker has made both.
+asio::awaitable<void> inspection::explain_missing_queue() {
+    const bool has_worked = co_await may_exist(client_, options_.queue);
+    if (has_worked && options_.failed_queue == failed_queue_of(options_.queue)) {
+        has_looked_ = true;
+        co_return;
+    }
+    const std::string& name = has_worked ? options_.failed_queue : options_.queue;
+    fail(missing_queue(name));
+}
+
+/// Asks before all tasks are deleted.
+asio::awaitable<bool> inspection::is_wanted() {
+    if (!options_.needs_confirmation())
+        co_return true;
+    const auto count = pass_.reader().count();
+    std::string share = options_.has_filters() ? "the matches among the" : "all";
+    if (options_.count_max != 0)
+        share = fmt::format("up to {} of {}", grouped(options_.count_max), share);
+    say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ", share,
+                                  count ? grouped(*count) : "", options_.failed_queue));
+    const bool is_confirmed = co_await await_yes(strand_);
+    co_return is_confirmed;
+}
+
+asio::awaitable<void> inspection::consider(read_task task) {
+    has_looked_ = true;
+    ++result_.present;
+    failed_task about = describe(task.message);
+    if (about.failed_at_s > now_s_ && task.message.properties().priority.value_or(0) > 0)
+        pass_.reader().note_arrival(); // it has overtaken tasks that were there at the start
+    auto fit = id_finder::match::none;
+    const std::string origin = source_queue_of(task.message);
+    const bool is_foreign = !origin.empty() && origin != options_.queue;
+    const bool is_selected =
+        !is_foreign && options_.which.takes(about, now_s_) && search_.check(task.message);
+    if (options_.what == action::list && !options_.json)
+        result_.short_ids.add(about.id, pass_.skips_rest());
+    if (is_selected && options_.shows_summary) // also beyond --limit
+        result_.errors.add(about.error);
+    if (!pass_.skips_rest()) {
+        ++result_.checked;
+        if (is_foreign)
+            ++result_.skipped[origin];
+        else if (is_selected)
+            fit = options_.ids.empty() ? id_finder::match::whole : names_.look(about.id);
+    }
+    result_.matched += fit != id_finder::match::none ? 1 : 0;
+    if (fit == id_finder::match::whole ||
+        (fit == id_finder::match::part && options_.what == action::list)) {
+        co_await treat(std::move(task), std::move(about));
+    } else if (fit == id_finder::match::none) {
+        pass_.keep(std::move(task));
+    } else if (options_.what == action::show) {
+        show(task.message); // now, so that the task keeps its place; dropped if it is ambiguous
+        pass_.keep(std::move(task));
+    } else {
+        pass_.reader().pin(task.where);
+        candidates_.push_back(std::move(task));
+    }
+}
+
+void inspection::show(const delivery& task) {
+    if (options_.body_only)
+        result_.shown = task.body();
+    else if (options_.json)
+        append_whole_task(result_.shown.erase(), task);
+    else
+        result_.shown = render_details(details_of(task));
+}
+
+asio::awaitable<void> inspection::treat(read_task task, failed_task about) {
+    if (++treated_count_ == options_.count_max) {
+        result_.has_reached_limit = true;
+        pass_.skip_rest();
+    }
+    switch (options_.what) {
+    case action::list:
+        result_.listed.push_back(std::move(about));
+        if (options_.json && options_.body_only)
+            append_whole_task(result_.shown, task.message);
+        break;
+    case action::show:
+        show(task.message);
+        pass_.skip_rest();
+        break;
+    case action::retry:
+        co_await retry(std::move(task));
+        co_return;
+    case action::remove:
+        pass_.reader().acknowledge(task.where, [this](settle_result what) {
+            ++(what == settle_result::sent ? result_.done : result_.not_done);
+        });
+        co_return;
+    }
+    pass_.keep(std::move(task));
+}
+
+asio::awaitable<void> inspection::retry(read_task task) {
+    const auto kept = std::make_shared<read_task>(std::move(task));
+    message_copy copy = copy_for_retry(kept->message, new_ids_.next(), pass_.copies().login());
+    pass_.marks().mark_retried(copy.headers());
+    const auto on_outcome = [this, kept](const publish_outcome& outcome) {
+        on_retried(*kept, outcome);
+    };
+    co_await browse::publish_copy(pass_.copies(), options_.queue, copy, kept->message.body(),
+                                  on_outcome);
+}
+
+void inspection::on_retried(read_task& task, const publish_outcome& outcome) {
+    if (outcome.confirmed()) {
+        ++result_.done;
+        result_.revived += failure_of(task.message).error == cancelled_error ? 1 : 0;
+        // If its channel has closed meanwhile, the task stays in the failed queue as well.
+        return pass_.reader().acknowledge(task.where, [](settle_result) {});
+    }
+    ++result_.not_done;
+    pass_.keep(std::move(task));
+    if (outcome.what() == publish_outcome::kind::returned) {
+        return fail({fmt::format("queue '{}' does not exist", options_.queue),
+                     "start a worker first: it creates the queue", exit_code::configuration});
+    }
+    if (outcome.code() == reply_code::access_refused)
+        return fail(advise(outcome.code(), outcome.text(), context_));
+    if (outcome.what() == publish_outcome::kind::unknown)
+        say_.warning_once(fmt::format(
+            "'{}' did not confirm a task ({}), so the outcome is unknown; it may be in both queues",
+            options_.queue, outcome.text()));
+    else
+        say_.warning_once(fmt::format("'{}' did not accept a task: {} ({})", options_.queue,
+                                      to_string(outcome.what()), outcome.text()));
+    if (concerns_all(outcome))
+        pass_.skip_rest();
+}
+
+void inspection::fail(const advice& what) {
+    if (!result_.problem) {
+        result_.problem = what.code;
+        say_.error(what.problem, what.remedy);
+    }
+    pass_.skip_rest();
+}
+
+} // namespace taskwire::tools::failed

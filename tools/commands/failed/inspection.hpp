@@ -1,0 +1,64 @@
+#pragma once
+
+#include <commands/failed/options.hpp>
+#include <commands/failed/result.hpp>
+#include <common/console/reporter.hpp>
+#include <common/task_format/format.hpp>
+#include <queues/broker/advice.hpp>
+#include <queues/browse/queue_pass.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <asio/io_context.hpp>
+
+#include <cstdint>
+#include <vector>
+
+namespace taskwire::tools::failed {
+
+/// One run of `taskwire failed`: reads the failed queue, does with the chosen tasks what is
+/// asked, and gives the others back. A lost connection ends it.
+/// If QUEUE is the name of a failed queue, it corrects the options.
+/// *Lifetimes*: options and reporter are borrowed.
+class inspection {
+  public:
+    inspection(asio::io_context& io, failed_options& options, const connect_options& to,
+               reporter& say);
+
+    inspection_result run();
+
+  private:
+    asio::awaitable<void> work();
+    asio::awaitable<void> inspect();
+    asio::awaitable<void> correct_names();
+    browse::pass_plan make_plan(const broker_version& version);
+    asio::awaitable<void> treat_candidates();
+    asio::awaitable<void> explain_missing_queue();
+    asio::awaitable<bool> is_wanted();
+    asio::awaitable<void> count_waiting();
+    asio::awaitable<void> consider(browse::read_task task);
+    void show(const delivery& task);
+    asio::awaitable<void> treat(browse::read_task task, failed_task about);
+    asio::awaitable<void> retry(browse::read_task task);
+    void on_retried(browse::read_task& task, const publish_outcome& outcome);
+    void fail(const advice& what);
+
+    asio::io_context& io_;
+    failed_options& options_;
+    reporter& say_;
+    advice_context context_;
+    strand strand_;
+    connection_pool pool_;
+    client client_;
+    browse::queue_pass pass_;
+    uuid_source new_ids_;
+    task_search search_;
+    id_finder names_;
+    std::vector<browse::read_task> candidates_; // a name fits a part of their ids
+    std::uint64_t now_s_;
+    std::uint64_t treated_count_ = 0;
+    bool has_looked_ = false; // into the queue
+    inspection_result result_;
+};
+
+} // namespace taskwire::tools::failed

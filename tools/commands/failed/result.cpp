@@ -1,0 +1,111 @@
+#include <commands/failed/result.hpp>
+
+#include <common/cli/shell_word.hpp>
+#include <common/units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+
+namespace taskwire::tools::failed {
+
+namespace {
+
+constexpr std::size_t named_queue_count_max = 5;
+
+std::string count_listed(const inspection_result& result, const failed_options& options) {
+    const std::size_t count = result.listed.size();
+    if (result.ended_by != 0)
+        return fmt::format("{} listed", count);
+    if (count == 0 && !options.has_filters() && !options.names_tasks() && result.skipped.empty() &&
+        !result.is_partial())
+        return fmt::format("no tasks in {}", options.failed_queue);
+    std::string line = fmt::format("{} of {} tasks in {}", grouped(count), grouped(result.present),
+                                   options.failed_queue);
+    if (options.count_max != 0 && count >= options.count_max && count < result.present)
+        line += "; --limit 0 lists all";
+    return line;
+}
+
+std::string count_tasks(std::uint64_t count) {
+    return fmt::format("{} {}", grouped(count), count == 1 ? "task" : "tasks");
+}
+
+} // namespace
+
+bool inspection_result::has_found_none() const {
+    if (is_cut_short())
+        return false;
+    return matched == 0 || !missing.empty();
+}
+
+std::vector<std::string> render_hints(const inspection_result& result,
+                                      const failed_options& options) {
+    std::vector<std::string> hints;
+    std::uint64_t unnamed = 0;
+    for (const auto& [queue, count] : result.skipped) {
+        if (hints.size() == named_queue_count_max) {
+            unnamed += count;
+            continue;
+        }
+        hints.push_back(fmt::format(
+            "skipped {} of queue '{}'; see: taskwire failed --failed-queue={} {}",
+            count_tasks(count), queue, shell_word(options.failed_queue), shell_operands({queue})));
+    }
+    if (unnamed > 0)
+        hints.push_back(fmt::format("skipped {} of other queues", count_tasks(unnamed)));
+    if (result.has_reached_limit && options.changes_tasks() && result.checked < result.present)
+        hints.push_back(fmt::format("stopped at --limit {}", options.count_max));
+    if (result.waiting > 0) {
+        hints.push_back(fmt::format(
+            "{} of '{}' {} still waiting for a retry or a delayed start{}",
+            count_tasks(result.waiting), options.queue, result.waiting == 1 ? "is" : "are",
+            options.what == action::retry ? "; taskwire move --retries runs retries now" : ""));
+    }
+    return hints;
+}
+
+std::string render_summary(const inspection_result& result, const failed_options& options) {
+    std::string line;
+    switch (options.what) {
+    case action::list:
+        line = count_listed(result, options);
+        break;
+    case action::show:
+        line = result.shown.empty() ? "nothing to show" : "1 shown";
+        break;
+    case action::retry:
+        line = fmt::format("{} retried", result.done);
+        break;
+    case action::remove:
+        line = fmt::format("{} deleted", result.done);
+        break;
+    }
+    const auto add = [&line](std::uint64_t count, const char* what) {
+        if (count > 0)
+            line += fmt::format(", {} {}", count, what);
+    };
+    add(result.revived, "of which had been cancelled");
+    add(result.not_done, "left");
+    if (result.ended_by != 0)
+        add(result.present - std::min(result.present, result.checked + result.held_elsewhere),
+            "not checked");
+    add(result.missing.size(), "not found");
+    add(result.ambiguous.size(), "ambiguous");
+    add(result.held_elsewhere, "held by another reader");
+    return line;
+}
+
+int exit_status_of(const inspection_result& result) {
+    if (result.ended_by == SIGINT)
+        return exit_by_signal(SIGINT);
+    if (result.problem)
+        return to_int(*result.problem);
+    if (result.ended_by != 0 || result.not_done > 0 || result.is_partial())
+        return to_int(exit_code::temporary);
+    const bool is_found = result.missing.empty() && result.ambiguous.empty();
+    return to_int(is_found ? exit_code::ok : exit_code::failed_tasks);
+}
+
+} // namespace taskwire::tools::failed

@@ -1,0 +1,96 @@
+#include <commands/failed/run.hpp>
+
+#include <commands/failed/inspection.hpp>
+#include <commands/failed/listing.hpp>
+#include <commands/failed/options.hpp>
+#include <common/cli/console.hpp>
+#include <common/io/descriptor.hpp>
+
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <csignal>
+#include <cstdio>
+#include <system_error>
+
+namespace taskwire::tools::failed {
+
+namespace {
+
+/// Called when the tasks are back in their queue: the reader of a pipe may take its time.
+/// Returns false if it has gone.
+bool print(const inspection_result& result, const failed_options& options, reporter& say,
+           bool is_old_name) {
+    const auto write = [](const std::string& text) {
+        if (!write_all(STDOUT_FILENO, text) && errno != EPIPE)
+            throw std::system_error(errno, std::generic_category(), "stdout");
+        return errno != EPIPE;
+    };
+    errno = 0;
+    if (!result.shown.empty())
+        return write(result.shown);
+    if (!options.json) {
+        const terminal screen = examine_terminal(STDOUT_FILENO, options.shared.color);
+        const std::size_t width_max = screen.is_tty ? screen.width : 0;
+        if (options.shows_summary && !result.listed.empty()) {
+            const std::string summary = result.errors.render(width_max) + "\n";
+            // Scripts that call taskwire-worker expect only the list on stdout.
+            if (!is_old_name && !write(summary))
+                return false;
+            if (is_old_name && say.verbosity() >= 0)
+                say.line().print(summary);
+        }
+        return result.listed.empty() ||
+               render_table(result.listed, width_max, write, result.short_ids.size());
+    }
+    for (const failed_task& each : result.listed)
+        if (!write(render_line(to_json(each))))
+            return false;
+    return true;
+}
+
+void explain(const inspection_result& result, const failed_options& options, reporter& say) {
+    const std::string searched = fmt::format("task in '{}'", options.failed_queue);
+    report_missing_ids(say, searched, result.missing, options.has_filters());
+    if (result.has_found_none() && result.missing.empty() &&
+        (options.has_filters() || options.names_tasks()))
+        report_no_match(say, searched, options.tasks);
+    for (const std::string& each : result.ambiguous) {
+        say.error(fmt::format("several tasks have ids that start or end with {}", each),
+                  "give more of the id; ls --json shows full ids");
+    }
+    for (const std::string& each : render_hints(result, options))
+        say.info(each);
+    if (result.ended_by != 0) {
+        say.warning(fmt::format("interrupted; the tasks that were not checked stay in '{}'",
+                                options.failed_queue));
+    }
+    if (result.is_partial())
+        say.warning("another reader is holding some tasks of this queue, so they were not seen; "
+                    "try again later");
+}
+
+} // namespace
+
+int run(const invocation& call) {
+    failed_options options;
+    if (const auto text = parse_failed_options(call.arguments, options)) {
+        std::fputs(text->c_str(), stdout);
+        return to_int(exit_code::ok);
+    }
+    if (options.needs_confirmation() && ::isatty(STDIN_FILENO) == 0)
+        throw usage_error("rm all needs --yes when stdin is not a terminal");
+    const connect_options to = resolve(options.shared, call.tool);
+    console out(call.tool, options.shared, to);
+    const inspection_result result = inspection(out.io, options, to, out.says).run();
+    if (!print(result, options, out.says, std::string_view(call.tool) != "taskwire"))
+        return exit_by_signal(SIGPIPE);
+    explain(result, options, out.says);
+    if (options.what != action::show && !result.problem.has_value())
+        out.says.plain(render_summary(result, options));
+    return exit_status_of(result);
+}
+
+} // namespace taskwire::tools::failed

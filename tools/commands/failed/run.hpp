@@ -1,0 +1,10 @@
+#pragma once
+
+#include <common/cli/program.hpp>
+
+namespace taskwire::tools::failed {
+
+/// `taskwire failed`: returns the exit status, or throws what `run_program` reports.
+int run(const invocation& call);
+
+} // namespace taskwire::tools::failed

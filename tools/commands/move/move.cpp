@@ -1,0 +1,337 @@
+#include <commands/move/move.hpp>
+
+#include <commands/move/move_target.hpp>
+#include <commands/move/options.hpp>
+#include <common/cli/selection_options.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_parser.hpp>
+#include <common/units/number.hpp>
+#include <queues/admin/work_queue_pass.hpp>
+#include <queues/browse/unknown_outcome.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <taskwire/wire.hpp>
+
+#include <fmt/format.h>
+
+#include <memory>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+/// Notes what a new message would forget, as a worker's copy does.
+void note_delivery(table& headers, const delivery& task) {
+    const task_origin origin = origin_of(task);
+    headers.erase(exchange_header).append(exchange_header, origin.exchange);
+    headers.erase(routing_key_header).append(routing_key_header, origin.routing_key);
+    if (task.redelivered())
+        headers.erase(redelivered_header).append(redelivered_header, true);
+}
+
+/// Retry queues also hold delayed tasks.
+bool is_waiting_retry(const delivery& task) {
+    return attempt_of(task.properties()) > 1;
+}
+
+/// The longest delay comes first, so that a task that fails again is not moved twice.
+std::vector<std::string> occupied_retry_queues(const status::queue_status& found) {
+    std::vector<std::string> queues;
+    for (const auto& [name, count] : found.retry_queues)
+        if (count > 0 && !is_lease_of(found.queue, name))
+            queues.push_back(name);
+    std::ranges::sort(queues, std::greater{}, [](const std::string& name) {
+        const std::string delay = name.substr(name.rfind('.'));
+        return std::pair(delay.size(), delay);
+    });
+    return queues;
+}
+
+/// *Lifetimes*: what it gets by reference is borrowed.
+class mover {
+  public:
+    mover(session& run, const move_options& options, move_target& target)
+        : session_(run),
+          options_(options),
+          from_(options.from),
+          target_(target),
+          search_(options.selection),
+          reader_(run.pool(), options.reader) {}
+
+    asio::awaitable<int> move() {
+        std::optional<queue_type> new_type;
+        if (options_.shared.create)
+            new_type = options_.shared.type;
+        const client source = co_await session_.pool().open_main();
+        try {
+            co_await target_.open(new_type, options_.has_target_broker() ? nullptr : reader_.api(),
+                                  from_);
+        } catch (const error& fault) {
+            advice problem = advise(fault, target_.context());
+            if (is_missing(fault) && options_.takes_retries && from_ == target_.name())
+                problem = missing_queue(from_);
+            else if (is_missing(fault))
+                problem.remedy = "check the name, or add --create";
+            problem_ = problem;
+        }
+        if (problem_)
+            co_return session_.fail(*problem_);
+        int exit_status = co_await read_sources(source);
+        target_.outlet().close();
+        co_await session_.pool().disconnect(purpose::main);
+        target_.close();
+        if (problem_)
+            exit_status = std::max(exit_status, session_.fail(*problem_));
+        if (exit_status == 0 || moved_count_ > 0)
+            session_.log().plain(fmt::format("{} moved from {}{} to {}", grouped(moved_count_),
+                                             options_.takes_retries ? "the retry queues of " : "",
+                                             from_, target_.name()),
+                                 exit_status != 0);
+        if (exit_status != 0 || moved_count_ == options_.count)
+            co_return exit_status;
+        const bool has_all_ids = search_.report(
+            session_.log(),
+            fmt::format("{} of '{}'", options_.takes_retries ? "waiting retry" : "ready task",
+                        from_));
+        if (!options_.takes_retries && !is_timer_queue(from_))
+            co_await report_remaining_tasks();
+        co_return to_int(has_all_ids ? exit_code::ok : exit_code::failed_tasks);
+    }
+
+  private:
+    bool wants_more() const { return !problem_ && search_.found_count() != options_.count; }
+
+    asio::awaitable<int> read_sources(client source) {
+        std::vector<std::string> queues(1, from_);
+        if (options_.takes_retries) {
+            const std::vector<status::queue_status> found =
+                co_await reader_.read(queues, status::rigor::light);
+            co_await reader_.rest();
+            if (found.front().problem)
+                co_return session_.report_problems(found);
+            if (!found.front().waiting)
+                problem_ = {
+                    fmt::format("nothing was moved: {}", fmt::join(found.front().notes, "; ")), {}};
+            session_.report_unchecked(found);
+            queues = occupied_retry_queues(found.front());
+        }
+        const pass_planner planner = std::bind_front(&mover::adapt, this);
+        std::string shared_queue; // with another pass
+        for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
+            pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
+            const browse::pass_plan plan = make_plan(*queue);
+            const int exit_status = co_await pass_over(session_, source, *pass_, plan, planner);
+            if (options_.is_search() && pass_->signal() != 0)
+                session_.log().warning(
+                    fmt::format("interrupted; the order in '{}' may have changed", *queue));
+            if (exit_status != 0)
+                co_return exit_status;
+            if (options_.is_search() && wants_more() &&
+                !check_search_is_complete(session_.log(), *pass_, *queue))
+                co_return to_int(exit_code::temporary);
+            if (options_.is_search() && pass_->has_overlapped())
+                shared_queue = *queue;
+        }
+        if (!shared_queue.empty() && wants_more() &&
+            !check_overlap(session_.log(), shared_queue, options_.selection, search_))
+            co_return to_int(exit_code::temporary);
+        co_return 0;
+    }
+
+    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+        requeue_foreign_messages(source, plan);
+        if (!options_.is_search())
+            return std::nullopt;
+        if (is_timer_queue(source.name) && !is_lease_of(owner_of(source.name), source.name))
+            plan.keeping.copy = browse::copy_for_retry_queue;
+        else if (!source.is_ours && !source.is_requeue_free)
+            return advice{
+                fmt::format("'{}' was not read: it may belong to another application, and on this "
+                            "broker a selection would alter its other messages",
+                            source.name),
+                "move all of them, or the first ones with --limit", exit_code::configuration};
+        plan_search(*pass_, plan);
+        return std::nullopt;
+    }
+
+    browse::pass_plan make_plan(const std::string& queue) {
+        return {.queue = queue,
+                .on_alarm = options_.has_target_broker() ? browse::alarm_rule::ignore
+                                                         : browse::alarm_rule::refuse,
+                .limit = options_.count,
+                .outlet = &target_.outlet(),
+                .visit =
+                    [this](browse::read_task task) {
+                        return add(std::make_shared<browse::read_task>(std::move(task)));
+                    },
+                .make_room = [this] { return end_group(); },
+                .conclude = [this] { return end_group(); }};
+    }
+
+    asio::awaitable<void> add(std::shared_ptr<browse::read_task> task) {
+        if (!wants_more() || (options_.takes_retries && !is_waiting_retry(task->message)) ||
+            !search_.check(task->message)) {
+            pass_->keep(std::move(*task));
+            co_return;
+        }
+        std::optional<advice> obstacle;
+        try {
+            if (room_ == 0)
+                room_ = co_await target_.start_group();
+            if (room_ == 0)
+                obstacle = target_.explain_lack_of_room();
+            else
+                co_await publish(task);
+        } catch (const error& fault) {
+            obstacle = advise(fault, target_.context());
+        }
+        if (obstacle) {
+            stop(*obstacle);
+            pass_->keep(std::move(*task));
+            co_return;
+        }
+        if (--room_ == 0)
+            co_await end_group();
+    }
+
+    asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
+        control_channel& by = target_.outlet();
+        co_await by.ready();
+        spec::basic::properties properties = task->message.properties();
+        table headers(task->message.headers());
+        // The broker would route a task to its CC queues again, and has added the counts itself.
+        for (const std::string_view each : {cc_header, bcc_header, broker_headers::delivery_count,
+                                            broker_headers::acquired_count})
+            headers.erase(each);
+        if ((options_.takes_retries || is_timer_queue(from_)) && !is_timer_queue(target_.name())) {
+            // These describe the wait in that queue. The start time of a delayed task stays.
+            properties.expiration.reset();
+            headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
+        }
+        if (properties.user_id.value_or(by.login()) != by.login()) {
+            properties.user_id.reset();
+            session_.log().warning_once("removing the user_id of tasks that another user has "
+                                        "published, because the broker would reject it");
+        }
+        table annotated = headers;
+        note_delivery(annotated, task->message);
+        properties.headers = annotated.view();
+        const std::string_view body = task->message.body();
+        if (wire::measure(properties).size > browse::small_properties_size_max) {
+            const publish_outcome outcome = co_await by.publish(target_.name(), properties, body);
+            if (outcome.code() != errc::header_exceeds_frame_max)
+                co_return on_outcome(*task, outcome);
+            properties.headers = headers.view();
+        }
+        by.publish(target_.name(), properties, body,
+                   [this, task](const publish_outcome& outcome) { on_outcome(*task, outcome); });
+    }
+
+    void on_outcome(browse::read_task& task, const publish_outcome& outcome) {
+        if (outcome.confirmed()) {
+            confirmed_.push_back(std::move(task));
+            return;
+        }
+        pass_->keep(std::move(task));
+        if (outcome.code() == reply_code::access_refused)
+            stop(advise(outcome.code(), outcome.text(), target_.context()));
+        else if (outcome.what() == publish_outcome::kind::unknown)
+            stop({fmt::format("'{}' did not confirm a task ({}), so the outcome is unknown",
+                              target_.name(), outcome.text()),
+                  doubt, exit_code::temporary});
+        else
+            stop({fmt::format("'{}' did not accept a task: {} ({})", target_.name(),
+                              to_string(outcome.what()), outcome.text()),
+                  "it may be full or unavailable; the remaining tasks were not moved",
+                  exit_code::temporary});
+    }
+
+    /// An original goes only when the target has confirmed its copy, and has kept it.
+    asio::awaitable<void> end_group() {
+        room_ = 0;
+        co_await target_.outlet().drain();
+        std::optional<advice> problem;
+        try {
+            problem = co_await target_.check_group(static_cast<std::uint32_t>(confirmed_.size()));
+        } catch (const error& fault) {
+            problem = advise_on_change(fault, target_.context(), doubt);
+        }
+        if (problem)
+            stop(*problem);
+        else
+            moved_count_ += confirmed_.size();
+        for (browse::read_task& each : std::exchange(confirmed_, {}))
+            if (problem)
+                pass_->keep(std::move(each));
+            else
+                pass_->reader().acknowledge(each.where, [](settle_result) {});
+    }
+
+    void stop(const advice& why) {
+        if (!options_.is_search()) // which must copy the rest too, to keep their order
+            pass_->reader().stop();
+        if (!problem_)
+            problem_ = why;
+    }
+
+    asio::awaitable<void> report_remaining_tasks() {
+        const std::vector<std::string> names(1, from_);
+        std::vector<status::queue_status> found(1);
+        try {
+            found = co_await reader_.read(names, status::rigor::light);
+        } catch (const management::api_error& fault) {
+            session_.log().warning(fault.what());
+        } catch (const error& fault) {
+            session_.log().detail(fault.what());
+        }
+        const status::queue_status& left = found.front();
+        reporter& log = session_.log();
+        if (const std::string held = status::describe_held_tasks(left); !held.empty())
+            log.warning(held);
+        session_.report_unchecked(found);
+        if (!left.waiting)
+            log.warning(fmt::format(
+                "cannot check whether delayed tasks or retries of '{}' stay behind", from_));
+        else if (*left.waiting > 0)
+            log.warning(fmt::format("'{}' still has {} waiting for a retry or a delay; to take "
+                                    "them along, run this with the same options:",
+                                    from_, status::count_of(*left.waiting, "task")));
+        for (const auto& [queue, count] : left.retry_queues)
+            if (count > 0)
+                log.plain("  taskwire move " + shell_operands({queue, target_.name()}));
+    }
+
+    static constexpr const char* doubt =
+        "some tasks may be in both queues; run the command again to move the rest";
+
+    session& session_;
+    const move_options& options_;
+    std::string from_;
+    move_target& target_;
+    std::unique_ptr<browse::queue_pass> pass_;
+    task_search search_;
+    status::status_reader reader_;
+    std::uint32_t room_ = 0;                   // in the current group
+    std::vector<browse::read_task> confirmed_; // of that group
+    std::optional<advice> problem_;
+    std::uint64_t moved_count_ = 0;
+};
+
+} // namespace
+
+int run_move(const invocation& call) {
+    const std::optional<move_options> parsed = parse_move_options(call);
+    if (!parsed)
+        return to_int(exit_code::ok);
+    const move_options& options = *parsed;
+    session run(call, options.shared);
+    std::optional<connection_pool> other_broker;
+    if (options.has_target_broker())
+        other_broker.emplace(run.executor(), resolve(options.target, call.command, "--to-url"),
+                             options.target.url_file, run.log());
+    move_target target(run, other_broker ? *other_broker : run.pool(), options.to, options.checks);
+    mover tasks(run, options, target);
+    return run.run(tasks.move(), [&] { target.close(); });
+}
+
+} // namespace taskwire::tools::admin

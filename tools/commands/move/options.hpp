@@ -1,0 +1,32 @@
+#pragma once
+
+#include <commands/move/move_target.hpp>
+#include <common/cli/selection_options.hpp>
+#include <queues/admin/session.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::admin {
+
+struct move_options {
+    shared_options shared;
+    shared_options target; // only its URL
+    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
+    std::optional<std::uint64_t> count;
+    selection_options selected;
+    task_selection selection;
+    std::string from;
+    std::string to;
+    target_checks checks;
+    bool takes_retries = false;
+
+    bool is_search() const { return takes_retries || !selection.is_everything(); }
+    bool has_target_broker() const { return !target.urls.empty() || !target.url_file.empty(); }
+};
+
+/// Returns nothing if it has printed the help instead. *Errors*: throws usage_error.
+std::optional<move_options> parse_move_options(const invocation& call);
+
+} // namespace taskwire::tools::admin

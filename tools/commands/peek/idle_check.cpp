@@ -1,0 +1,60 @@
+#include <commands/peek/idle_check.hpp>
+
+#include <queues/broker/queues.hpp>
+#include <queues/stats/queue_status.hpp>
+#include <queues/stats/roll_call_locator.hpp>
+#include <queues/stats/roll_caller.hpp>
+
+#include <algorithm>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+constexpr std::chrono::milliseconds steady_time{200};
+constexpr std::chrono::seconds idle_answer_time{1};
+
+asio::awaitable<std::vector<worker_report>> ask_workers_at(control_channel& by,
+                                                           status::roll_call_site site) {
+    status::roll_call call{site.address, site.listener_count.value_or(0)};
+    if (call.listener_count == 0)
+        co_return call.answers;
+    co_await by.disconnect(); // the roll call needs a connection
+    status::roll_caller caller(by.pool());
+    co_await caller.ask(std::span(&call, 1), idle_answer_time);
+    co_await by.pool().disconnect(purpose::control);
+    if (call.refusal)
+        throw error(*call.refusal);
+    co_return call.answers;
+}
+
+} // namespace
+
+asio::awaitable<bool> is_queue_idle(control_channel& by, std::string queue) {
+    try {
+        const auto before = co_await read_counts(by, queue);
+        if (!before)
+            co_return false;
+        status::queue_status found{.queue = queue, .consumers = before->consumers};
+        status::roll_call_locator locator(by);
+        const status::roll_call_site site = co_await locator.locate(queue);
+        if (site.coverage == status::roll_call_coverage::unknown)
+            co_return false;
+        found.workers = co_await ask_workers_at(by, site);
+        if (found.other_consumers() != 0U ||
+            !std::ranges::all_of(found.workers, &worker_report::is_paused))
+            co_return false;
+        wake_up pause(by.pool().executor());
+        co_await pause.wait_for(steady_time);
+        const auto after = co_await read_counts(by, queue);
+        const bool is_steady =
+            after && after->ready == before->ready && after->consumers <= before->consumers;
+        co_return is_steady;
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+    co_return false;
+}
+
+} // namespace taskwire::tools::admin

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <common/cli/option.hpp>
+#include <common/cli/program.hpp>
+
+namespace taskwire::tools::admin {
+
+/// `taskwire peek`: returns the exit status, or throws what `run_program` reports.
+int run_peek(const invocation& call);
+
+/// The options with their defaults, for the manual.
+command_table peek_table();
+
+} // namespace taskwire::tools::admin

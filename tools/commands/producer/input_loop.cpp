@@ -1,0 +1,292 @@
+#include <commands/producer/input_loop.hpp>
+
+#include <commands/producer/record_count.hpp>
+#include <commands/producer/results.hpp>
+#include <common/console/repeat_filter.hpp>
+
+#include <asio/buffer.hpp>
+#include <asio/post.hpp>
+#include <asio/redirect_error.hpp>
+#include <asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <poll.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools::producer {
+
+namespace {
+
+constexpr std::size_t chunk_size = std::size_t{64} * 1024;
+constexpr std::chrono::milliseconds input_pause{1000}; // ends the sample of a CSV file
+
+/// Blocks until stdin has input, or has paused.
+bool does_stdin_pause() {
+    pollfd input{.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+    return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
+}
+
+/// 0 if there is none.
+std::uint64_t last_unparsed_line(const record_batch& batch) {
+    csv_scanner lines({std::nullopt, csv_quoting::off}, batch.unparsed_line);
+    std::string_view rest = batch.unparsed;
+    std::uint64_t last = 0;
+    while (const csv_row* const line = lines.scan(rest, true)) {
+        last = line->line;
+        rest.remove_prefix(line->size);
+    }
+    return last;
+}
+
+} // namespace
+
+input_loop::input_loop(asio::any_io_executor executor, const producer_options& options,
+                       std::uint32_t frame_max, reporter& log)
+    : executor_(std::move(executor)),
+      options_(options),
+      log_(log),
+      json_(defaults_of(options), frame_max) {}
+
+asio::awaitable<std::optional<advice>> input_loop::run(task_sink sink) {
+    sink_ = std::move(sink);
+    if (options_.input == input_kind::standard_input)
+        co_await feed_stdin();
+    else
+        co_await feed_listed_tasks();
+    co_return error_;
+}
+
+void input_loop::stop() {
+    if (state_ == state::reading)
+        state_ = state::stopped;
+    if (stdin_)
+        stdin_->cancel();
+}
+
+std::optional<std::uint64_t> input_loop::count_tasks() const {
+    if (options_.input != input_kind::standard_input)
+        return options_.files.size() + options_.bodies.size();
+    return log_.line().enabled() ? count_records(STDIN_FILENO, options_.reading) : std::nullopt;
+}
+
+asio::awaitable<void> input_loop::feed_listed_tasks() {
+    for (; last_line_ < count_tasks(); ++last_line_) {
+        // A regular file is always ready: let signals and confirms have their turn.
+        if (options_.input == input_kind::files)
+            co_await asio::post(executor_, asio::use_awaitable);
+        if (is_stopped())
+            co_return;
+        std::string body;
+        input_task task = load_listed_task(last_line_ + 1, body);
+        if (!task.refusal && sink_.has_room && !sink_.has_room(task))
+            co_await sink_.await_room(task);
+        if (is_stopped())
+            co_return;
+        sink_.take(task);
+    }
+    state_ = state::finished;
+}
+
+asio::awaitable<void> input_loop::feed_stdin() {
+    // A dry run can block, and a signal would end it without restoring the flags.
+    if (!options_.is_dry_run && is_pollable(STDIN_FILENO)) {
+        stdin_flags_.emplace(STDIN_FILENO);
+        stdin_.emplace(executor_, ::dup(STDIN_FILENO));
+    }
+    const bool is_structured = options_.reading.is_structured();
+    input_reader reader(options_.reading);
+    std::vector<char> chunk(chunk_size);
+    repeat_filter warnings(log_);
+    bool reports_pause = false;
+    while (state_ == state::reading) {
+        const std::optional<std::size_t> size = co_await read_stdin(chunk, reports_pause);
+        const more_input more = is_stopped() ? more_input::abandoned
+                                : size       ? more_after(*size)
+                                             : more_input::paused;
+        const record_batch& batch = reader.read({chunk.data(), size.value_or(0)}, more);
+        reports_pause = more == more_input::expected && !batch.unparsed.empty();
+        is_stdin_read_ = more == more_input::none && !batch.fault;
+        for (const std::string& each : batch.warnings)
+            if (warnings.admit(each))
+                is_structured ? log_.important_warning(each) : log_.warning(each);
+        if (more == more_input::paused && !batch.fault)
+            report_held_lines(batch);
+        if (sink_.start_batch)
+            sink_.start_batch(batch);
+        co_await feed_records(batch.records);
+        if (sink_.end_batch)
+            sink_.end_batch();
+        if (batch.fault || is_stopped())
+            last_unparsed_line_ = last_unparsed_line(batch);
+        if (batch.fault && !error_) {
+            error_ = advice{batch.fault->problem, choose_remedy(*batch.fault),
+                            is_structured ? exit_code::data_error : exit_code::usage};
+            if (sink_.keeps_unsent && reports_pause && !is_stopped())
+                co_await keep_last_line(reader, chunk);
+            stop();
+        } else if (more == more_input::none && !is_stopped()) {
+            state_ = state::finished;
+        }
+    }
+    warnings.report_counts();
+}
+
+/// Reads once more after a fault: only the end of the input shows that a line without a line end is
+/// whole.
+asio::awaitable<void> input_loop::keep_last_line(input_reader& reader, std::span<char> chunk) {
+    const std::optional<std::size_t> size = co_await read_stdin(chunk, true);
+    if (!size || is_stopped())
+        co_return;
+    const record_batch& batch = reader.read({chunk.data(), *size}, more_after(*size));
+    sink_.start_batch(batch);
+    last_unparsed_line_ = last_unparsed_line(batch);
+}
+
+/// A header that waits for its first row is not worth a warning.
+void input_loop::report_held_lines(const record_batch& batch) {
+    const csv_options& csv = options_.reading.csv;
+    const std::uint64_t last = last_unparsed_line(batch);
+    if (last > (csv.lacks_header ? 0 : csv.header_line.value_or(1)) &&
+        !std::exchange(has_reported_held_lines_, true))
+        log_.important_warning(fmt::format(
+            "the input has paused after line {}, but rows are held until more of them "
+            "show the layout; to avoid the wait, give {}",
+            last,
+            csv.lacks_header ? "--separator"
+                             : "--header-line N, and --separator if there are several columns"));
+}
+
+/// Continuing from a line skips the rows above it, and replaces the --rejects file. The remedy must
+/// lose no row by that.
+std::string input_loop::choose_remedy(const input_fault& fault) const {
+    if (fault.resume_options.empty())
+        return fault.remedy;
+    if (is_stopped())
+        return "the run had already stopped above it; publish the unsent rows above this header, "
+               "and then the rest as a file of its own";
+    if (options_.rejects.empty())
+        return fault.remedy;
+    if (sink_.rewrites_input && sink_.rewrites_input())
+        return fmt::format("the line numbers of {} change now; move this header and the lines "
+                           "below it from there to a new file, and publish that",
+                           options_.rejects);
+    return fmt::format(
+        "to continue from there, read the original input (not {}) with another --rejects file and "
+        "{}{}",
+        options_.rejects, fault.resume_options,
+        sink_.keeps_unsent ? "; then delete the copy of those lines from " + options_.rejects : "");
+}
+
+asio::awaitable<void> input_loop::feed_records(std::span<const record> records) {
+    for (const record& each : records) {
+        input_task task = parse_record(each);
+        if (sink_.has_room && !sink_.has_room(task))
+            co_await sink_.await_room(task);
+        if (is_stopped() && !sink_.keeps_unsent)
+            co_return;
+        last_line_ = each.line - (each.ends ? 0 : 1);
+        if (each.begins)
+            sink_.take(task);
+        if (each.too_large && sink_.take_piece)
+            co_await sink_.take_piece(each);
+    }
+}
+
+/// Returns 0 at the end of the input, and when the loop is stopped; nothing after a pause.
+asio::awaitable<std::optional<std::size_t>> input_loop::read_stdin(std::span<char> chunk,
+                                                                   bool reports_pause) {
+    std::error_code fault;
+    std::size_t size = 0;
+    if (stdin_) {
+        asio::steady_timer pause(executor_);
+        if (reports_pause) {
+            pause.expires_after(input_pause);
+            pause.async_wait([this](std::error_code cancelled) {
+                if (!cancelled && stdin_)
+                    stdin_->cancel();
+            });
+        }
+        size = co_await stdin_->async_read_some(asio::buffer(chunk.data(), chunk.size()),
+                                                asio::redirect_error(asio::use_awaitable, fault));
+        if (fault == asio::error::operation_aborted && !is_stopped())
+            co_return std::nullopt;
+        if (fault == asio::error::eof)
+            fault = {};
+    } else {
+        // A regular file is always ready: let signals and confirms have their turn.
+        co_await asio::post(executor_, asio::use_awaitable);
+        if (reports_pause && does_stdin_pause())
+            co_return std::nullopt;
+        size = read_some(STDIN_FILENO, chunk, fault).size();
+    }
+    if (fault && !is_stopped()) {
+        error_ =
+            advice{fmt::format("cannot read stdin: {}", fault.message()), {}, exit_code::no_input};
+        stop();
+    }
+    co_return size;
+}
+
+input_task input_loop::load_listed_task(std::uint64_t number, std::string& body) const {
+    const record_options& records = options_.reading.records;
+    input_task task{.tracked = {.number = number, .line = number},
+                    .content = {.line = number},
+                    .movable_body = &body};
+    std::error_code fault;
+    if (options_.input == input_kind::files) {
+        const std::string& path = options_.files.at(number - 1);
+        task.content.file = path;
+        task.tracked.file = path;
+        task.tracked.rejected = path + "\n";
+        fault = read_file(path, records.size_max, body);
+    } else {
+        body = options_.bodies.at(number - 1);
+        task.tracked.rejected = add_frame(body, records);
+        if (body.size() > records.size_max)
+            fault = std::make_error_code(std::errc::file_too_large);
+    }
+    task.content.body = body;
+    if (fault)
+        task.refusal = make_refusal(task.tracked, fault);
+    return task;
+}
+
+input_task input_loop::parse_record(const record& source) {
+    input_task task{.tracked = {.number = source.number, .line = source.line},
+                    .content = {.body = source.body,
+                                .line = source.line,
+                                .number_in_line = source.number_in_line},
+                    .source = &source};
+    if (source.too_large)
+        task.refusal = make_refusal(task.tracked, std::make_error_code(std::errc::file_too_large));
+    else if (!source.fault.empty())
+        task.refusal = bad_record{fmt::format("line {}: {}", source.line, source.fault)};
+    if (task.refusal || options_.reading.format != input_format::jsonl)
+        return task;
+    if (const std::optional<line_fault> fault = json_.read(source.body)) {
+        task.refusal = bad_record{
+            fmt::format("line {}, column {}: {}", source.line, column_of(source.body, fault->at),
+                        fault->text),
+            fault->is_record
+                ? "to publish each JSON record as a body, use --records instead of --jsonl"
+                : "",
+            !fault->is_too_large};
+    } else {
+        task.content.body = json_.body();
+        task.content.overrides = &json_.settings();
+    }
+    return task;
+}
+
+bad_record input_loop::make_refusal(const tracked_task& task, std::error_code why) const {
+    return {.problem = fmt::format("{}: {}", label_of(task, options_.input),
+                                   why == std::errc::file_too_large ? "it is larger than --max-size"
+                                                                    : why.message()),
+            .is_malformed = false};
+}
+
+} // namespace taskwire::tools::producer

@@ -1,0 +1,114 @@
+#pragma once
+
+#include <commands/producer/options.hpp>
+#include <commands/producer/tracked_task.hpp>
+#include <common/console/reporter.hpp>
+#include <common/input/json_task.hpp>
+#include <common/io/descriptor.hpp>
+#include <queues/broker/advice.hpp>
+
+#include <taskwire/asio.hpp>
+
+#include <asio/posix/stream_descriptor.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace taskwire::tools::producer {
+
+/// Why a part of the input cannot be a task.
+struct bad_record {
+    std::string problem;
+    std::string remedy = {};
+    bool is_malformed = true; // false: only too large, or unreadable
+};
+
+/// *Lifetimes*: its views and pointers are valid until the next task is read.
+struct input_task {
+    tracked_task tracked;
+    new_task content = {};
+    std::optional<bad_record> refusal = {};
+    const record* source = nullptr;      // if it comes from stdin
+    std::string* movable_body = nullptr; // if it does not: the storage of `content.body`
+};
+
+/// What an input_loop feeds: the producer, or a dry run. Only `take` is required.
+struct task_sink {
+    std::function<void(input_task&)> take;
+    /// Gets each piece of a record that is too large, after `take` has got its refusal.
+    std::function<asio::awaitable<void>(const record&)> take_piece = {};
+
+    /// `await_room` is called only if `has_room` is false, so that a task costs no coroutine.
+    std::function<bool(const input_task&)> has_room = {};
+    std::function<asio::awaitable<void>(const input_task&)> await_room = {};
+
+    /// Before and after the tasks from one read of stdin.
+    std::function<void(const record_batch&)> start_batch = {};
+    std::function<void()> end_batch = {};
+
+    /// It still takes the tasks that have been read when the loop is stopped.
+    bool keeps_unsent = false;
+    /// True if the input comes from the --rejects file, whose line numbers will change.
+    std::function<bool()> rewrites_input = {};
+};
+
+/// Reads the tasks from the command line, from files or from stdin, and feeds them to a sink.
+/// *Lifetimes*: references are borrowed. *Thread safety*: none; everything on the executor.
+class input_loop {
+  public:
+    /// `frame_max` limits the headers of --jsonl; see json_task_reader.
+    input_loop(asio::any_io_executor executor, const producer_options& options,
+               std::uint32_t frame_max, reporter& log);
+
+    /// Returns why the rest of the input cannot be read, if that ends the loop. Call it once.
+    asio::awaitable<std::optional<advice>> run(task_sink sink);
+    void stop();
+
+    /// The number of tasks, if it is cheap to know or a progress bar needs it. Call it before
+    /// run().
+    std::optional<std::uint64_t> count_tasks() const;
+    bool is_stopped() const { return state_ == state::stopped; }
+    /// True if the sink has got all tasks.
+    bool is_finished() const { return state_ == state::finished; }
+    bool is_all_read() const { return is_finished() || is_stdin_read_; }
+    bool reads_pipe() const { return stdin_.has_value(); }
+    /// The last line that the sink has got whole. Each BODY or file counts as a line.
+    std::uint64_t last_line() const { return last_line_; }
+    /// The same, including the lines that it has got unparsed.
+    std::uint64_t last_kept_line() const { return std::max(last_line_, last_unparsed_line_); }
+
+  private:
+    enum class state { reading, stopped, finished };
+
+    asio::awaitable<void> feed_listed_tasks();
+    asio::awaitable<void> feed_stdin();
+    asio::awaitable<void> feed_records(std::span<const record> records);
+    asio::awaitable<std::optional<std::size_t>> read_stdin(std::span<char> chunk,
+                                                           bool reports_pause);
+    asio::awaitable<void> keep_last_line(input_reader& reader, std::span<char> chunk);
+    void report_held_lines(const record_batch& batch);
+    std::string choose_remedy(const input_fault& fault) const;
+    input_task load_listed_task(std::uint64_t number, std::string& body) const;
+    input_task parse_record(const record& source);
+    bad_record make_refusal(const tracked_task& task, std::error_code why) const;
+
+    asio::any_io_executor executor_;
+    const producer_options& options_;
+    reporter& log_;
+    task_sink sink_;
+    json_task_reader json_;
+    std::optional<status_flags_guard> stdin_flags_;
+    std::optional<asio::posix::stream_descriptor> stdin_;
+    state state_ = state::reading;
+    bool is_stdin_read_ = false; // to its end
+    std::uint64_t last_line_ = 0;
+    std::uint64_t last_unparsed_line_ = 0;
+    bool has_reported_held_lines_ = false;
+    std::optional<advice> error_;
+};
+
+} // namespace taskwire::tools::producer

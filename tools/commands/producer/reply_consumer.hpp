@@ -1,0 +1,97 @@
+#pragma once
+
+#include <commands/producer/options.hpp>
+#include <common/task_format/format.hpp>
+#include <queues/broker/connection_pool.hpp>
+#include <queues/broker/connection_watch.hpp>
+
+#include <taskwire/client.hpp>
+#include <taskwire/detail/reply_queues.hpp>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace taskwire::tools::producer {
+
+/// Receives the replies of --wait. It has a connection of its own, because a broker
+/// with an alarm reads no acknowledgements from one that publishes. If that is refused, it
+/// shares that of the publisher, and closes it in the end.
+/// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
+/// *Thread safety*: none; everything on the strand.
+class reply_consumer {
+  public:
+    struct handlers {
+        /// The reply is acknowledged afterwards.
+        std::function<void(const delivery&)> on_reply;
+        /// No more replies can come.
+        std::function<void(const advice&)> on_lost;
+        /// prepare() may succeed now.
+        std::function<void()> on_change;
+        /// Whether a task with this number, or a lower one, awaits its reply.
+        std::function<bool(std::uint64_t)> is_awaited_up_to;
+    };
+
+    reply_consumer(const strand& executor, const producer_options& options, connection_pool& pool,
+                   reporter& log, handlers report);
+
+    /// False until a reply queue is available for the next task.
+    bool prepare() const { return queues_->prepare(); }
+    const std::string& queue_for(std::uint64_t task) {
+        latest_task_ = task;
+        latest_queue_ = queues_->assign(task)->name;
+        return latest_queue_;
+    }
+    const std::string& latest_queue() const { return latest_queue_; }
+    /// All reply queues that this run has had.
+    const std::set<std::string>& names() const { return names_; }
+    /// False also while the node of a reply queue is down.
+    bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
+    /// Says so if the reply queue of an awaited task is or was out of reach. Otherwise it is "".
+    std::string describe_outage() const;
+
+    /// Returns what stands in the way, if anything does.
+    asio::awaitable<std::optional<advice>> open();
+    bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
+    /// The publisher must pass these on if it shares its connection.
+    void on_event(const any_client_event& event);
+    /// Until now the publisher's connection has reported them.
+    void report_outages() { watch_.set_quiet(false); }
+    /// For questions to the broker, once it is open.
+    const client& connection() const { return client_; }
+    /// True if all replies that the broker has accepted so far have arrived.
+    asio::awaitable<bool> is_drained();
+    /// Deletes the queues, if the broker can be reached.
+    asio::awaitable<void> close();
+
+  private:
+    using reply_queues = taskwire::detail::reply_queues;
+
+    void on_attempt(const reply_queues::address& queue, const failure& what);
+    void on_lost(const reply_queues::address& queue, const failure& why);
+    void give_up(const advice& why);
+
+    const producer_options& options_;
+    connection_pool& pool_;
+    reporter& log_;
+    handlers report_;
+    advice_context context_;
+    connection_watch watch_;
+    client_options how_;
+    client client_;
+    std::shared_ptr<reply_queues> queues_;
+    std::string latest_queue_;
+    std::set<std::string> names_;
+    wake_up changed_;
+    std::map<std::string, time_point> unavailable_since_; // by queue
+    std::string away_answer_; // the broker's last one, which may name the node
+    std::uint64_t latest_task_ = 0;
+    std::uint64_t last_task_before_loss_ = 0; // of the connection
+    std::optional<advice> obstacle_;
+    bool is_open_ = false;
+};
+
+} // namespace taskwire::tools::producer

@@ -1,0 +1,149 @@
+#include <commands/producer/run_report.hpp>
+
+#include <common/console/progress.hpp>
+#include <common/console/summary.hpp>
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace taskwire::tools::producer {
+
+namespace {
+
+constexpr std::uint64_t task_error_count_max = 10;
+constexpr const char* run_again =
+    "you can run the command again: nothing is lost, but some tasks may be published twice";
+
+std::string count_of(std::uint64_t number) {
+    return number == 1 ? "1 task" : fmt::format("{} tasks", number);
+}
+
+} // namespace
+
+void run_report::on_started(std::optional<std::uint64_t> total) {
+    started_at_ = clock::now();
+    total_ = total;
+}
+
+void run_report::on_refused(const bad_record& why) {
+    end_.has_bad_lines = end_.has_bad_lines || why.is_malformed;
+    print_task_error(why.problem, why.remedy);
+}
+
+void run_report::on_returned(const tracked_task& task, std::string_view broker_text) {
+    const bool has_own_key = options_.reading.format == input_format::jsonl;
+    if (options_.exchange)
+        on_unconfirmed(
+            task, fmt::format("exchange '{}' routes key '{}' to no queue ({})", *options_.exchange,
+                              has_own_key ? task.routing_key : options_.routing_key, broker_text));
+    else
+        on_unconfirmed(task,
+                       fmt::format("there is no queue '{}' ({})",
+                                   task.routing_key.empty() ? options_.queue : task.routing_key,
+                                   broker_text));
+}
+
+void run_report::on_unconfirmed(const tracked_task& task, std::string_view why,
+                                std::string_view remedy) {
+    print_task_error(fmt::format("{}: {}", label_of(task, options_.input), why), remedy);
+}
+
+void run_report::print_task_error(std::string_view problem, std::string_view remedy) {
+    ++task_error_count_;
+    if (task_error_count_ <= task_error_count_max || log_.verbosity() >= 1)
+        log_.error(problem, remedy);
+    else if (task_error_count_ == task_error_count_max + 1)
+        log_.error("… more tasks were not confirmed; -v lists them all");
+}
+
+void run_report::fail(const advice& why) {
+    end_.fault = why.code;
+    log_.error(why.problem, why.remedy);
+}
+
+void run_report::on_interrupted(advice why, bool is_fatal) {
+    why.problem += fmt::format("; {} unconfirmed", count_of(ledger_.outstanding()));
+    if (is_fatal)
+        fail(why);
+    else
+        log_.error(why.problem, run_again);
+}
+
+void run_report::on_output_failure(std::string_view output, std::string_view why,
+                                   std::string_view remedy) {
+    end_.output_failed = true;
+    log_.error(fmt::format("cannot write to {}: {}", output, why), remedy);
+}
+
+void run_report::on_lost_rejects(std::uint64_t count) {
+    log_.error(
+        fmt::format("{} that were not confirmed are not in {}", count_of(count), options_.rejects));
+}
+
+void run_report::on_first_signal() {
+    if (ledger_.outstanding() > 0)
+        log_.info(fmt::format("waiting for {} to be confirmed; a second signal exits immediately",
+                              count_of(ledger_.outstanding())));
+}
+
+std::string run_report::render_progress(bool is_connected, std::size_t width) {
+    const auto now = clock::now();
+    const auto done = ledger_.counts().settled();
+    if (!rate_)
+        rate_.emplace(now);
+    rate_->add(done - std::exchange(shown_, done), now);
+    const producer_progress progress{
+        .done = done,
+        .total = total_,
+        .rate_per_s = rate_->rate_per_s(now),
+        .unconfirmed = ledger_.outstanding(),
+        .is_connected = is_connected,
+    };
+    return log_.line().enabled() || done > 0 ? render(progress, width) : "";
+}
+
+std::string run_report::describe_unread(std::uint64_t last_line) const {
+    if (total_ && options_.input != input_kind::standard_input)
+        return fmt::format("stopped; {} not sent", count_of(*total_ - last_line));
+    if (const std::uint64_t unsent = ledger_.counts().unsent; unsent > 0)
+        return fmt::format("stopped; {} that had been read can be found in {}; the input after "
+                           "line {} was not read",
+                           count_of(unsent), options_.rejects, last_line);
+    return last_line > 0 ? fmt::format("stopped after line {}; the rest was not sent", last_line)
+                         : "stopped before the first line; nothing was sent";
+}
+
+int run_report::finish(const input_loop& input, const result_counts& results) {
+    const task_counts& counts = ledger_.counts();
+    end_.counts = counts;
+    end_.input_finished = input.is_finished();
+    end_.results = results;
+    const int status = exit_status(end_);
+    log_.line().erase();
+    if (!started_at_)
+        return status;
+    if (!input.is_finished())
+        log_.info(describe_unread(counts.unsent > 0 ? input.last_kept_line() : input.last_line()));
+    if (repeated_count_ > 0)
+        log_.warning(fmt::format("{} had to be published again, and may run twice",
+                                 count_of(repeated_count_)));
+    const auto time_until = [start = *started_at_](clock::time_point end) {
+        return std::chrono::duration_cast<std::chrono::milliseconds>(end - start);
+    };
+    log_.plain(
+        render(producer_summary{.confirmed = counts.confirmed,
+                                .returned = counts.returned,
+                                .nacked = counts.nacked,
+                                .unknown = counts.unknown,
+                                .refused = counts.refused,
+                                .unsent = counts.unsent,
+                                .body_bytes = counts.confirmed_bytes,
+                                .elapsed = time_until(published_at_.value_or(clock::now()))}),
+        status != 0);
+    if (options_.waits)
+        log_.plain(render(results, time_until(clock::now())), status != 0);
+    return status;
+}
+
+} // namespace taskwire::tools::producer

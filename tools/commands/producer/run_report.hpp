@@ -1,0 +1,73 @@
+#pragma once
+
+#include <commands/producer/input_loop.hpp>
+#include <commands/producer/results.hpp>
+#include <commands/producer/task_ledger.hpp>
+#include <common/console/rate_meter.hpp>
+#include <common/console/reporter.hpp>
+#include <queues/broker/advice.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools::producer {
+
+/// Reports a run on stderr, from its errors to the summary, and derives the exit status from what
+/// it has reported. *Lifetimes*: references are borrowed.
+class run_report {
+  public:
+    run_report(const producer_options& options, const task_ledger& ledger, reporter& log)
+        : options_(options), ledger_(ledger), log_(log) {}
+
+    /// Publishing starts. `total`: the tasks in the input, if that is known.
+    void on_started(std::optional<std::uint64_t> total);
+    /// No more confirms are awaited.
+    void on_published() { published_at_ = clock::now(); }
+    /// The broker may have a task twice.
+    void on_repeated() { ++repeated_count_; }
+
+    // Errors of single tasks. Without -v, only the first ten are printed.
+    void on_refused(const bad_record& why);
+    void on_returned(const tracked_task& task, std::string_view broker_text);
+    void on_unconfirmed(const tracked_task& task, std::string_view why,
+                        std::string_view remedy = {});
+
+    /// An error that decides the exit status.
+    void fail(const advice& why);
+    /// Publishing cannot go on. Unless `is_fatal`, the remedy is another run.
+    void on_interrupted(advice why, bool is_fatal);
+    void on_output_failure(std::string_view output, std::string_view why,
+                           std::string_view remedy = {});
+    void on_lost_rejects(std::uint64_t count);
+    void on_first_signal();
+    void on_second_signal(int number) { end_.second_signal = number; }
+
+    bool has_started() const { return started_at_.has_value(); }
+    bool has_failed() const { return end_.fault.has_value(); }
+    std::string render_progress(bool is_connected, std::size_t width);
+    /// Prints the summary, and returns the exit status.
+    int finish(const input_loop& input, const result_counts& results);
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    void print_task_error(std::string_view problem, std::string_view remedy);
+    std::string describe_unread(std::uint64_t last_line) const;
+
+    const producer_options& options_;
+    const task_ledger& ledger_;
+    reporter& log_;
+    run_end end_{};
+    std::optional<std::uint64_t> total_;
+    std::optional<clock::time_point> started_at_;
+    std::optional<clock::time_point> published_at_;
+    std::optional<rate_meter> rate_; // of settled tasks
+    std::uint64_t shown_ = 0;        // tasks settled when progress was shown last
+    std::uint64_t task_error_count_ = 0;
+    std::uint64_t repeated_count_ = 0;
+};
+
+} // namespace taskwire::tools::producer

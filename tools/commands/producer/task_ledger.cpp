@@ -1,0 +1,193 @@
+#include <commands/producer/task_ledger.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::producer {
+
+void task_ledger::add(tracked_task&& task) {
+    entry& added = entries_.emplace_back();
+    if (order_ != result_order::none)
+        added.task_at =
+            spool_.append({std::to_string(task.line), task.id, task.file, task.rejected,
+                           std::to_string(task.held_begin), std::to_string(task.held_end)});
+    ++awaited_count_;
+    ++outstanding_;
+    outstanding_bytes_ += task.size;
+    window_.emplace_back(std::move(task));
+}
+
+const tracked_task* task_ledger::find_outstanding(std::uint64_t number) const {
+    if (window_.empty() || number < window_.front().task.number ||
+        number > window_.back().task.number)
+        return nullptr;
+    const sent_task& found = window_[number - window_.front().task.number];
+    return found.has_outcome ? nullptr : &found.task;
+}
+
+tracked_task task_ledger::task(std::uint64_t number) const {
+    std::vector<std::string> parts = spool_.read(entries_.at(number - first_number_).task_at);
+    return {.id = std::move(parts[1]),
+            .rejected = std::move(parts[3]),
+            .file = std::move(parts[2]),
+            .number = number,
+            .line = std::stoull(parts[0]),
+            .held_begin = std::stoull(parts[4]),
+            .held_end = std::stoull(parts[5])};
+}
+
+bool task_ledger::any_awaited(const std::function<bool(const tracked_task&)>& matches) const {
+    for (std::size_t at = 0; at < entries_.size(); ++at)
+        if (entries_[at].state == stage::awaited && matches(task(first_number_ + at)))
+            return true;
+    return false;
+}
+
+bool task_ledger::is_awaited_up_to(std::uint64_t number) const {
+    for (std::size_t at = 0; at < entries_.size() && first_number_ + at <= number; ++at)
+        if (entries_[at].state == stage::awaited)
+            return true;
+    return false;
+}
+
+task_ledger::entry* task_ledger::find(std::uint64_t number, stage state) {
+    if (number < first_number_ || number - first_number_ >= entries_.size())
+        return nullptr;
+    entry& found = entries_[number - first_number_];
+    return found.state == state ? &found : nullptr;
+}
+
+void task_ledger::on_outcome(std::uint64_t number, task_outcome outcome) {
+    if (find_outstanding(number) == nullptr)
+        return;
+    sent_task& sent = window_[number - window_.front().task.number];
+    sent.has_outcome = true;
+    count(sent.task, outcome);
+    const bool is_confirmed = outcome == task_outcome::confirmed;
+    if (is_confirmed)
+        sent.task.rejected = {}; // it may wait long for earlier tasks
+    // A reply can overtake the confirm of its task.
+    entry* const found = find(number, stage::awaited);
+    if (found != nullptr && (!is_confirmed || order_ == result_order::none)) {
+        found->state = is_confirmed ? stage::done : stage::unconfirmed;
+        --awaited_count_;
+        settle();
+    }
+    while (!window_.empty() && window_.front().has_outcome)
+        window_.pop_front();
+}
+
+void task_ledger::abandon_outcomes() {
+    while (!window_.empty())
+        on_outcome(window_.front().task.number, task_outcome::unknown);
+}
+
+void task_ledger::count(const tracked_task& task, task_outcome outcome) {
+    --outstanding_;
+    outstanding_bytes_ -= task.size;
+    switch (outcome) {
+    case task_outcome::confirmed:
+        ++counts_.confirmed;
+        counts_.confirmed_bytes += task.size;
+        break;
+    case task_outcome::returned:
+        ++counts_.returned;
+        break;
+    case task_outcome::nacked:
+        ++counts_.nacked;
+        break;
+    case task_outcome::unknown:
+        ++counts_.unknown;
+        break;
+    case task_outcome::refused:
+        ++counts_.refused;
+        break;
+    case task_outcome::unsent:
+        ++counts_.unsent;
+        break;
+    }
+}
+
+bool task_ledger::on_reply(std::uint64_t number, std::string_view headers,
+                           std::string_view output) {
+    constexpr spool::position position_mask = (spool::position{1} << 56U) - 1;
+    entry* const found = find(number, stage::awaited);
+    if (found == nullptr)
+        return false;
+    found->result_at = spool_.append({headers, output}) & position_mask;
+    found->state = stage::arrived;
+    --awaited_count_;
+    if (order_ == result_order::arrival)
+        arrivals_.push_back(number);
+    return true;
+}
+
+std::optional<task_ledger::result> task_ledger::next_result() {
+    std::uint64_t number = 0;
+    if (order_ == result_order::input) {
+        next_in_order_ = std::max(next_in_order_, first_number_);
+        while (find(next_in_order_, stage::unconfirmed) != nullptr ||
+               find(next_in_order_, stage::missing) != nullptr)
+            ++next_in_order_;
+        number = next_in_order_;
+    } else if (!arrivals_.empty()) {
+        number = arrivals_.front();
+        arrivals_.pop_front();
+    }
+    const entry* const found = find(number, stage::arrived);
+    if (found == nullptr)
+        return std::nullopt;
+    ++next_in_order_;
+    std::vector<std::string> parts = spool_.read(found->result_at);
+    return result{task(number), std::move(parts[0]), std::move(parts[1])};
+}
+
+bool task_ledger::on_printed(std::uint64_t number) {
+    entry* const found = find(number, stage::arrived);
+    if (found == nullptr)
+        return false;
+    found->state = stage::done;
+    settle();
+    return true;
+}
+
+void task_ledger::stop_waiting() {
+    awaited_count_ = 0;
+    mark_missing(stage::awaited);
+}
+
+void task_ledger::abandon_results() {
+    stop_waiting();
+    arrivals_.clear();
+    mark_missing(stage::arrived);
+}
+
+void task_ledger::mark_missing(stage state) {
+    for (entry& each : entries_)
+        if (each.state == state)
+            each.state = stage::missing;
+    settle();
+}
+
+/// A result is stored after its task, so all before the first unsettled task can go.
+void task_ledger::settle() {
+    while (!entries_.empty() && entries_.front().state != stage::awaited &&
+           entries_.front().state != stage::arrived) {
+        if (order_ == result_order::none)
+            pass_on(window_[first_number_ - window_.front().task.number].task);
+        else
+            pass_on(task(first_number_));
+    }
+    spool_.release(entries_.empty() ? spool_.end() : entries_.front().task_at);
+}
+
+void task_ledger::pass_on(const tracked_task& first) {
+    const stage state = entries_.front().state;
+    entries_.pop_front();
+    ++first_number_;
+    if (state == stage::missing && missing_count_++ == 0)
+        first_missing_ = first;
+    on_settled_(first, state == stage::done);
+}
+
+} // namespace taskwire::tools::producer

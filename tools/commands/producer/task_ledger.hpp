@@ -1,0 +1,114 @@
+#pragma once
+
+#include <commands/producer/spool.hpp>
+#include <commands/producer/tracked_task.hpp>
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <system_error>
+
+namespace taskwire::tools::producer {
+
+enum class result_order {
+    none, // no results are awaited
+    arrival,
+    input,
+};
+
+/// Follows each task until it is settled, and passes the tasks on in input order. A task is settled
+/// by the outcome of its publish or, with --wait, once its result is printed or missing. A task
+/// that only awaits its result takes 16 bytes of memory; the rest is in a spool. *Thread safety*:
+/// none.
+class task_ledger {
+  public:
+    struct result {
+        tracked_task task;
+        std::string headers; // of the reply, encoded
+        std::string output;
+    };
+    /// Gets every task once, in input order. `is_done`: it was confirmed or, with --wait, its
+    /// result was printed.
+    using sink = std::function<void(const tracked_task& task, bool is_done)>;
+
+    task_ledger(result_order order, sink on_settled, spool store = spool())
+        : order_(order), on_settled_(std::move(on_settled)), spool_(std::move(store)) {}
+
+    /// Tasks are numbered from 1, without gaps.
+    void add(tracked_task&& task);
+    /// The first outcome of a task counts. No reply is awaited unless it is `confirmed`.
+    void on_outcome(std::uint64_t number, task_outcome outcome);
+    /// Gives all outstanding tasks the outcome `unknown`.
+    void abandon_outcomes();
+
+    /// A task without an outcome; null for any other.
+    const tracked_task* find_outstanding(std::uint64_t number) const;
+    std::uint64_t outstanding() const { return outstanding_; }
+    std::uint64_t outstanding_bytes() const { return outstanding_bytes_; }
+    std::uint64_t added_count() const { return first_number_ - 1 + entries_.size(); }
+    const task_counts& counts() const { return counts_; }
+
+    /// Returns false if no reply is awaited for that number: the first one wins.
+    bool on_reply(std::uint64_t number, std::string_view headers, std::string_view output);
+
+    /// on_printed() must follow, once the reader has it.
+    std::optional<result> next_result();
+    /// Returns false if the result has been abandoned meanwhile.
+    bool on_printed(std::uint64_t number);
+
+    /// Awaits no more replies to the tasks so far. Results that have arrived can still be printed.
+    void stop_waiting();
+    /// Settles all tasks. A result that has not been printed counts as missing.
+    void abandon_results();
+
+    /// The task must await its result, or the printing of it.
+    tracked_task task(std::uint64_t number) const;
+    /// Tests the tasks that await a reply, in input order, until one matches.
+    bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
+    bool is_awaited_up_to(std::uint64_t number) const;
+    bool is_settled() const { return entries_.empty(); }
+    std::uint64_t awaited_count() const { return awaited_count_; }
+    std::uint64_t missing_count() const { return missing_count_; }
+    /// The first task whose result is missing.
+    const std::optional<tracked_task>& first_missing() const { return first_missing_; }
+    std::error_code fault() const { return spool_.fault(); }
+
+  private:
+    enum class stage : std::uint8_t { awaited, arrived, done, unconfirmed, missing };
+    struct entry {
+        spool::position task_at = 0;
+        spool::position result_at : 56 = 0;
+        stage state : 8 = stage::awaited;
+    };
+
+    struct sent_task {
+        tracked_task task;
+        bool has_outcome = false;
+    };
+
+    void count(const tracked_task& task, task_outcome outcome);
+    entry* find(std::uint64_t number, stage state);
+    void mark_missing(stage state);
+    void settle();
+    void pass_on(const tracked_task& first);
+
+    result_order order_;
+    sink on_settled_;
+    spool spool_;
+    std::deque<entry> entries_;
+    std::uint64_t first_number_ = 1; // of entries_
+    std::deque<sent_task> window_;   // from the first outstanding task on
+    std::uint64_t outstanding_ = 0;
+    std::uint64_t outstanding_bytes_ = 0;
+    task_counts counts_;
+    std::uint64_t next_in_order_ = 1;    // to print, with --keep-order
+    std::deque<std::uint64_t> arrivals_; // to print, without it
+    std::uint64_t awaited_count_ = 0;
+    std::uint64_t missing_count_ = 0;
+    std::optional<tracked_task> first_missing_;
+};
+
+} // namespace taskwire::tools::producer

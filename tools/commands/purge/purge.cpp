@@ -1,0 +1,158 @@
+#include <commands/purge/purge.hpp>
+
+#include <common/cli/takes.hpp>
+#include <queues/admin/session.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+struct purge_options {
+    shared_options shared;
+    status::reader_options reader;
+    bool takes_ready = false;
+    bool takes_waiting = false;
+    bool takes_failed = false;
+    bool takes_all = false;
+    bool is_confirmed = false;
+};
+
+command_table table_of(purge_options& out) {
+    command_help help{
+        .summary = "delete the tasks of a queue",
+        .usage = {"[OPTIONS] QUEUE"},
+        .examples = {{"taskwire purge mails", "the ready tasks; asks first"},
+                     {"taskwire purge --waiting mails", "only retries and delayed tasks"},
+                     {"taskwire purge --all -y mails", "all kinds of task; does not ask"}},
+        .description = {"Tasks that workers hold are not deleted, and can still be retried. To "
+                        "delete those too, pause the queue and wait until none is running."},
+        .common_options = {"--ready", "--waiting", "--failed", "--all", "--yes", "--url"},
+        .statuses =
+            with_usual_statuses({{"0", "The tasks were deleted."},
+                                 {"1", "You did not confirm, and nothing was deleted."},
+                                 {"75", "The broker did not answer, so the outcome is unknown."}})};
+    command_table table = make_table(
+        "purge", std::move(help),
+        with_reader_options(
+            {{"--ready", takes::nothing(out.takes_ready), "Delete the ready tasks (the default)"},
+             {"--waiting", takes::nothing(out.takes_waiting), "Delete retries and delayed tasks"},
+             {"--failed", takes::nothing(out.takes_failed), "Delete all tasks in the failed queue"},
+             {"--all", takes::nothing(out.takes_all), "The same as --ready --waiting --failed"},
+             {"-y,--yes", takes::nothing(out.is_confirmed), "Do not ask for confirmation"}},
+            out.reader),
+        out.shared);
+    management::add_api_option(table, out.reader.api_url);
+    return table;
+}
+
+/// "3 ready, 2 waiting and 0 failed", as far as the options include them.
+std::string spell_selection(const purge_options& options, status::count ready,
+                            status::count waiting, status::count failed) {
+    std::vector<std::string> parts;
+    if (options.takes_ready)
+        parts.push_back(status::spell_count(ready) + " ready");
+    if (options.takes_waiting)
+        parts.push_back(status::spell_count(waiting) + " waiting");
+    if (options.takes_failed)
+        parts.push_back(status::spell_count(failed) + " failed");
+    return fmt::format("{}{}{}", fmt::join(parts.begin(), parts.end() - 1, ", "),
+                       parts.size() > 1 ? " and " : "", parts.back());
+}
+
+asio::awaitable<std::uint64_t> purge_queues(control_channel& by, std::vector<std::string> queues) {
+    std::uint64_t count = 0;
+    for (const std::string& each : queues) {
+        const spec::queue::purge order{.queue = each};
+        const auto answer = co_await by.request(order);
+        count += answer->message_count;
+    }
+    co_return count;
+}
+
+asio::awaitable<int> purge(session& run, status::status_reader& reader,
+                           const purge_options& options, std::vector<std::string> names) {
+    const std::vector<status::queue_status> found = co_await reader.read(names);
+    const status::queue_status& of = found.front();
+    if (of.problem)
+        co_return run.report_problems(found);
+    if ((options.takes_waiting && !of.waiting) || (options.takes_failed && !of.failed)) {
+        const advice unknown{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
+        co_return run.fail(unknown);
+    }
+    if (!options.is_confirmed) {
+        const std::string question =
+            fmt::format("{}\ndelete the {} tasks of '{}'?", status::render_text(found),
+                        spell_selection(options, of.ready, of.waiting, of.failed), of.queue);
+        const bool is_wanted = co_await run.confirm_deletion(question);
+        if (!is_wanted)
+            co_return to_int(exit_code::failed_tasks);
+    }
+    run.start_change("the tasks may still be deleted; check with taskwire status");
+    // In the order in which tasks move, so that none escapes.
+    std::vector<std::string> retry_queues;
+    std::vector<std::string> failed_queues;
+    if (options.takes_waiting)
+        for (const auto& [name, count] : of.retry_queues)
+            retry_queues.push_back(name);
+    if (!options.takes_ready)
+        names.clear();
+    if (options.takes_failed && of.failed != 0U)
+        failed_queues.push_back(reader.failed_queue_for(of.queue));
+    const std::uint64_t waiting = co_await purge_queues(reader.connection(), retry_queues);
+    const std::uint64_t ready = co_await purge_queues(reader.connection(), names);
+    const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
+    run.log().plain(
+        fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
+    if (options.takes_waiting && options.is_confirmed)
+        run.report_unchecked(found);
+    if (const std::string held = status::describe_held_tasks(of);
+        options.takes_ready && !held.empty())
+        run.log().warning(held);
+    if (!options.takes_ready && of.ready > 0U)
+        run.log().important_warning(
+            fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
+                        status::count_of(of.ready.value_or(0), "ready task")));
+    if (!options.takes_waiting && of.waiting.value_or(0) > 0)
+        run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
+                                   "deletes those too",
+                                   of.queue, status::count_of(of.waiting.value_or(0), "task")));
+    co_return to_int(exit_code::ok);
+}
+
+} // namespace
+
+int run_purge(const invocation& call) {
+    purge_options options;
+    command_line line;
+    const auto queues = parse_queues(call, table_of(options), options.shared, 1, false, &line);
+    if (!queues)
+        return to_int(exit_code::ok);
+    options.takes_ready = options.takes_ready || options.takes_all ||
+                          !(options.takes_waiting || options.takes_failed);
+    options.takes_waiting = options.takes_waiting || options.takes_all;
+    options.takes_failed = options.takes_failed || options.takes_all;
+    if (!options.takes_failed)
+        warn_if_typed(line, {"--failed-queue"}, "on what is deleted without --failed",
+                      options.shared.warnings);
+    if (!options.takes_waiting)
+        warn_if_typed(line, {"--retry"}, "on what is deleted without --waiting",
+                      options.shared.warnings);
+    if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
+        throw usage_error("purge needs --yes when stdin is not a terminal");
+    session run(call, options.shared);
+    options.reader.tries_round_delays = options.takes_waiting;
+    status::status_reader reader(run.pool(), options.reader);
+    return run.run(purge(run, reader, options, *queues));
+}
+
+command_table purge_table() {
+    static purge_options options;
+    return table_of(options);
+}
+
+} // namespace taskwire::tools::admin

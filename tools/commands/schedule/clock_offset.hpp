@@ -1,0 +1,79 @@
+#pragma once
+
+#include <commands/schedule/zone.hpp>
+
+namespace taskwire::tools::schedule {
+
+inline constexpr std::chrono::seconds clock_tolerance{5};
+
+/// The broker has read its clock between two readings of this machine's.
+struct clock_reading {
+    instant before;
+    instant broker;
+    instant after;
+};
+
+/// What to add to this machine's time. The history cannot tell a fast clock from an outage, so the
+/// broker's clock decides. A slow answer proves nothing, and never makes a run early.
+inline std::chrono::seconds clock_offset(const clock_reading& reading,
+                                         std::chrono::seconds current) {
+    const auto fits = [&reading](std::chrono::seconds offset) {
+        return reading.before + offset - clock_tolerance <= reading.broker &&
+               reading.broker <= reading.after + offset + clock_tolerance;
+    };
+    if (fits(current))
+        return current;
+    return fits({}) ? std::chrono::seconds{} : reading.broker - reading.after;
+}
+
+/// Decides when to read the broker's clock: on each connection, after a step of this machine's
+/// clock, in each turn while the two disagree, and otherwise once an hour.
+class clock_tracker {
+  public:
+    using steady_time = std::chrono::steady_clock::time_point;
+
+    /// What to add to this machine's time.
+    std::chrono::seconds offset() const { return offset_; }
+    /// True if nothing shows which runs are due until the broker's clock has been read.
+    bool has_stepped() const { return has_stepped_; }
+    bool needs_reading(steady_time now) const { return has_stepped_ || now >= read_again_at_; }
+
+    void on_connected() { read_again_at_ = {}; }
+
+    /// Returns by how much this machine's clock was set since the last call.
+    std::chrono::seconds observe(std::chrono::system_clock::time_point wall, steady_time now) {
+        const std::chrono::nanoseconds lead = wall.time_since_epoch() - now.time_since_epoch();
+        const auto step = std::chrono::round<std::chrono::seconds>(lead - lead_.value_or(lead));
+        lead_ = lead;
+        if (step != std::chrono::seconds{}) {
+            has_stepped_ = true;
+            stepped_at_ = now;
+        }
+        return step;
+    }
+
+    /// `reading` is empty if the broker did not answer. Returns the change of offset().
+    std::chrono::seconds on_reading(const std::optional<clock_reading>& reading,
+                                    steady_time asked_at) {
+        if (asked_at < stepped_at_)
+            return {};
+        const std::chrono::seconds before = offset_;
+        if (reading)
+            offset_ = clock_offset(*reading, offset_);
+        else if (has_stepped_)
+            offset_ = {}; // the step may have corrected the clock
+        has_stepped_ = false;
+        const bool disagrees = reading && offset_ != std::chrono::seconds{};
+        read_again_at_ = disagrees ? asked_at : asked_at + std::chrono::hours{1};
+        return offset_ - before;
+    }
+
+  private:
+    std::chrono::seconds offset_{0};
+    std::optional<std::chrono::nanoseconds> lead_; // of the system clock over the steady one
+    steady_time stepped_at_;
+    steady_time read_again_at_;
+    bool has_stepped_ = false;
+};
+
+} // namespace taskwire::tools::schedule

@@ -1,0 +1,213 @@
+#include <commands/schedule/cron_expression.hpp>
+
+#include <commands/schedule/words.hpp>
+#include <common/cli/usage_error.hpp>
+#include <common/units/duration.hpp>
+#include <common/units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <array>
+
+namespace taskwire::tools::schedule {
+
+namespace {
+
+constexpr std::uint64_t last_sunday = 7;
+
+struct cron_field {
+    std::string_view name;
+    number_range range;
+    std::string_view words = {}; // for the values from range.min on
+};
+
+constexpr std::array<cron_field, 5> cron_fields{
+    {{"minute", {0, 59}},
+     {"hour", {0, 23}},
+     {"day of month", {1, 31}},
+     {"month",
+      {1, 12},
+      "january february march april may june july august september october november december"},
+     {"day of week",
+      {0, last_sunday},
+      "sunday monday tuesday wednesday thursday friday saturday"}}};
+
+constexpr const cron_field& day_field = cron_fields[2];
+constexpr const cron_field& weekday_field = cron_fields[4];
+
+constexpr std::array<std::pair<std::string_view, std::string_view>, 7> nicknames{
+    {{"@hourly", "0 * * * *"},
+     {"@daily", "0 0 * * *"},
+     {"@midnight", "0 0 * * *"},
+     {"@weekly", "0 0 * * 0"},
+     {"@monthly", "0 0 1 * *"},
+     {"@yearly", "0 0 1 1 *"},
+     {"@annually", "0 0 1 1 *"}}};
+
+std::uint64_t parse_value(std::string_view text, const cron_field& field) {
+    std::uint64_t value = field.range.min;
+    for (std::string_view words = field.words; !words.empty(); ++value)
+        if (take_word(words).starts_with(in_lower_case(text)) && text.size() >= 3)
+            return value;
+    if (!parse_number(text, field.range, value).empty())
+        throw usage_error(fmt::format(
+            "{}: '{}' is not a number from {} to {}{}{:.3}", field.name, text, field.range.min,
+            field.range.max, field.words.empty() ? "" : " or a name such as ", field.words));
+    return value;
+}
+
+/// `*`, `5` or `1-5`. Before a step, `5` extends to the end of the field's range.
+number_range parse_range(std::string_view text, bool has_step, const cron_field& field) {
+    if (text == "*")
+        return field.range;
+    const std::size_t dash = text.find('-', 1);
+    const std::uint64_t first = parse_value(text.substr(0, dash), field);
+    if (dash == std::string_view::npos)
+        return {first, has_step ? field.range.max : first};
+    const std::uint64_t last = parse_value(text.substr(dash + 1), field);
+    if (first <= last)
+        return {first, last};
+    if (last == 0 && field.range.max == last_sunday)
+        return {first, last_sunday};
+    throw usage_error(fmt::format("{}: the range '{}' runs backwards; write {}-{},{}-{}",
+                                  field.name, text, first, field.range.max, field.range.min, last));
+}
+
+/// The bit for the day of month `L`, or for a day of week such as `mon#1`, `5L` or `L5`.
+std::optional<std::size_t> parse_relative_day(std::string_view text, const cron_field& field) {
+    const std::string lowered = in_lower_case(text);
+    if (&field == &day_field && lowered == "l")
+        return cron_pattern::last_day;
+    if (&field == &day_field && (lowered.starts_with("l-") || lowered.ends_with("-l")))
+        throw usage_error(
+            fmt::format("day of month: '{}' is not supported; L takes no offset or range", text));
+    if (&field != &weekday_field)
+        return std::nullopt;
+    std::uint64_t week = cron_pattern::last_week;
+    const std::size_t hash = text.find('#');
+    const bool has_week = hash != std::string_view::npos;
+    if (lowered == "l" || (has_week && !parse_number(text.substr(hash + 1), {1, 5}, week).empty()))
+        throw usage_error(fmt::format("day of week: '{}' is not like fri#1 to fri#5, or friL for "
+                                      "the last Friday of the month",
+                                      text));
+    if (has_week)
+        text = text.substr(0, hash);
+    else if (text.ends_with('L') || (lowered.size() == 2 && lowered.ends_with('l')))
+        text.remove_suffix(1);
+    else if (lowered.size() == 2 && lowered.starts_with('l'))
+        text.remove_prefix(1);
+    else
+        return std::nullopt;
+    return cron_pattern::nth_weekday(week, parse_value(text, field) % last_sunday);
+}
+
+cron_pattern::values parse_field(const std::string& text, const cron_field& field) {
+    if (text.empty())
+        throw usage_error(
+            fmt::format("{} is missing: WHEN has five fields, as in '30 2 * * *'", field.name));
+    const number_range steps{1, field.range.max - field.range.min + 1};
+    const std::string list = text + ",";
+    cron_pattern::values values;
+    for (std::string_view rest = list; !rest.empty();) {
+        std::string_view item = take_until(rest, ",");
+        if (const auto day = parse_relative_day(item, field)) {
+            values.set(*day);
+            continue;
+        }
+        const bool has_step = item.find('/') != std::string_view::npos;
+        const number_range range = parse_range(take_until(item, "/"), has_step, field);
+        std::uint64_t step = 1;
+        if (has_step && !parse_number(item, steps, step).empty())
+            throw usage_error(fmt::format("{}: the step '{}' is not a number from 1 to {}; for "
+                                          "other intervals use @every",
+                                          field.name, item, steps.max));
+        for (std::uint64_t value = range.min; value <= range.max; value += step)
+            values.set(value);
+    }
+    return values;
+}
+
+cron_pattern take_pattern(std::string_view& text) {
+    std::array<cron_pattern::values, cron_fields.size()> values;
+    std::array<bool, cron_fields.size()> is_wildcard{};
+    for (std::size_t field = 0; field < cron_fields.size(); ++field) {
+        std::string word(take_word(text));
+        if (word == "?" && &cron_fields[field] != &day_field &&
+            &cron_fields[field] != &weekday_field)
+            throw usage_error(fmt::format("{}: '?' is only for days; WHEN has five fields, without "
+                                          "seconds or a year",
+                                          cron_fields[field].name));
+        if (word == "?")
+            word = "*";
+        values[field] = parse_field(word, cron_fields[field]);
+        is_wildcard[field] = word.starts_with('*');
+    }
+    cron_pattern pattern{.minutes = values[0],
+                         .hours = values[1],
+                         .days = values[2],
+                         .months = values[3],
+                         .weekdays = values[4],
+                         .takes_either_day = !is_wildcard[2] && !is_wildcard[4],
+                         .is_fixed_time = !is_wildcard[0] && !is_wildcard[1]};
+    if (pattern.weekdays[last_sunday])
+        pattern.weekdays.reset(last_sunday).set(0);
+    if (!pattern.ever_matches())
+        throw usage_error("day of month: that month has no such day, so the entry would never run");
+    return pattern;
+}
+
+std::chrono::seconds parse_period(std::string_view text) {
+    std::chrono::milliseconds time{};
+    const bool is_time = parse_positive_duration(in_lower_case(text), time).empty();
+    const auto period = std::chrono::floor<std::chrono::seconds>(time);
+    if (!is_time || period != time)
+        throw usage_error(fmt::format(
+            "@every: '{}' is not a time in whole seconds, such as 1s, 5m or 1h30m", text));
+    return period;
+}
+
+} // namespace
+
+recurrence take_recurrence(std::string_view& text, const zone& local) {
+    skip_blanks(text);
+    if (!text.starts_with('@'))
+        return {take_pattern(text), local};
+    const std::string_view word = take_word(text);
+    if (in_lower_case(word) == "@every")
+        return {parse_period(take_word(text)), local};
+    for (auto [nickname, fields] : nicknames)
+        if (in_lower_case(word) == nickname)
+            return {take_pattern(fields), local};
+    throw usage_error(fmt::format(
+        "'{}' is not one of @hourly, @daily, @weekly, @monthly, @yearly and @every TIME", word));
+}
+
+bool may_continue(std::string_view when, const std::string& word) {
+    const std::string first = in_lower_case(take_word(when));
+    if (first == "@every") {
+        const bool lacks_unit =
+            take_word(when).find_first_not_of("0123456789") == std::string::npos;
+        for (std::string_view units = "seconds secs minutes mins hours hrs days weeks";
+             !units.empty();)
+            if (take_word(units).starts_with(in_lower_case(word)) && lacks_unit)
+                return true;
+        std::chrono::milliseconds time{};
+        return parse_duration(in_lower_case(word), time).empty();
+    }
+    try {
+        return !first.starts_with('@') && word.find_first_of("#Ll") == std::string::npos &&
+               parse_field(word, weekday_field).any();
+    } catch (const usage_error&) {
+        return false;
+    }
+}
+
+bool is_nth_weekday(std::string_view word) {
+    try {
+        return parse_relative_day(word, weekday_field).has_value();
+    } catch (const usage_error&) {
+        return false;
+    }
+}
+
+} // namespace taskwire::tools::schedule

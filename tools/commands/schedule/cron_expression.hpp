@@ -1,0 +1,21 @@
+#pragma once
+
+#include <commands/schedule/recurrence.hpp>
+
+#include <string>
+#include <string_view>
+
+/// The syntax of WHEN: five cron fields, a nickname such as `@daily`, or `@every TIME`.
+namespace taskwire::tools::schedule {
+
+/// Parses the expression at the start of `text`, and removes it.
+/// *Errors*: throws usage_error, which names the field.
+recurrence take_recurrence(std::string_view& text, const zone& local);
+
+/// True for the last word of `@every 5 minutes`, `@every 1h 30m` and `0 0 12 * * mon`.
+bool may_continue(std::string_view when, const std::string& word);
+
+/// True for a day of week such as `mon#1` or `5L`.
+bool is_nth_weekday(std::string_view word);
+
+} // namespace taskwire::tools::schedule

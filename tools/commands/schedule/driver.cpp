@@ -1,0 +1,437 @@
+#include <commands/schedule/driver.hpp>
+
+#include <common/cli/usage_error.hpp>
+#include <common/io/escalate.hpp>
+#include <common/task_format/format.hpp>
+#include <common/units/duration.hpp>
+#include <queues/broker/errors.hpp>
+#include <queues/broker/policy.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <csignal>
+
+namespace taskwire::tools::schedule {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr std::size_t turn_count_max = 2;
+/// A queue whose turn does not come this soon waits for it among those that have failed.
+constexpr std::chrono::seconds first_wait_max{2};
+/// A turn that takes longer waits for a queue without a leader. Ending it would repeat its runs.
+constexpr std::chrono::seconds turn_time_max{45};
+constexpr std::chrono::seconds backoff_max{8};
+constexpr std::chrono::seconds reconnect_pause_max{1}; // runs are missed meanwhile
+constexpr std::chrono::seconds stop_time_max{5};
+
+} // namespace
+
+driver::driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
+               reporter& log)
+    : io_(io),
+      options_(options),
+      to_(to),
+      log_(log),
+      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
+      pool_(strand_, to, options.shared.url_file, log),
+      watch_(strand_, log, make_advice_context(log.tool(), to, {}),
+             options.shared.reconnect.value_or(reconnect_choice{})),
+      run_log_(log, options.logs_json),
+      timer_(strand_),
+      stop_signals_(strand_),
+      reload_signal_(strand_) {
+    if (const auto& address = options.health_address) {
+        try {
+            health_.emplace(strand_, *address, std::bind_front(&driver::respond, this));
+        } catch (const std::system_error& why) {
+            throw usage_error(health::explain_listen_error(*address, why),
+                              exit_code::configuration);
+        }
+    }
+}
+
+int driver::run() {
+    const bool reloads = !options_.file.empty();
+    if (reloads)
+        std::signal(SIGHUP, SIG_IGN); // so that it does not become a stop signal
+    stop_signals_.start([this](int) { stop(); });
+    if (reloads) {
+        reload_signal_.add(SIGHUP);
+        await_reload();
+    }
+    load(options_.entries, true);
+    advance();
+    asio::co_spawn(strand_, connect(), escalate);
+    io_.run();
+    return to_int(status_);
+}
+
+// --- the entries
+
+void driver::load(const std::vector<entry>& entries, bool is_start) {
+    observe_clock();
+    const instant now = corrected_time();
+    std::map<std::string, std::vector<entry>> by_queue;
+    for (const entry& each : entries) {
+        by_queue[each.queue].push_back(each);
+        if (const auto [added, is_new] = lanes_.try_emplace(each.queue, options_.catch_up); is_new)
+            added->second.is_starting = is_start;
+    }
+    for (auto& [queue, work] : lanes_)
+        work.runs.set_entries(by_queue[queue], now, is_start);
+    run_log_.on_loaded(entries, now);
+}
+
+void driver::await_reload() {
+    reload_signal_.async_wait([this](std::error_code cancelled, int) {
+        if (cancelled || stop_deadline_)
+            return;
+        try {
+            std::vector<std::string> warnings;
+            const std::vector<entry> entries = read_entries(options_, warnings);
+            log_.info("reloaded " + options_.file);
+            for (const std::string& each : warnings)
+                log_.warning(each);
+            zone::forget_rules();
+            load(entries, false);
+            has_reload_failed_ = false;
+        } catch (const usage_error& mistake) {
+            has_reload_failed_ = true;
+            log_.error(mistake.what(), "the old entries keep running; fix the file and reload it");
+        }
+        await_reload();
+        advance();
+    });
+}
+
+// --- the connection
+
+asio::awaitable<void> driver::connect() {
+    pool_.on_blocked(purpose::main, [this](bool is_blocked, std::string_view reason) {
+        const std::string text = describe_blocked(is_blocked, reason);
+        log_.warning(text);
+        alarm_ = is_blocked ? text : "";
+        for (auto& [queue, work] : lanes_)
+            work.active_since = clock::now(); // an alarm does not count towards turn_time_max
+    });
+    client_options settings;
+    settings.recovery.reconnect_for =
+        options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
+    settings.recovery.pause_max = reconnect_pause_max;
+    settings.on_event = std::bind_front(&driver::on_connection_event, this);
+    const advice_context context = make_advice_context(log_.tool(), to_, {});
+    try {
+        const client opened = co_await pool_.open_client(purpose::main, settings);
+        if (stop_deadline_)
+            co_return;
+        broker_ = opened;
+        watch_.on_opened();
+        on_connected();
+        const close_reason why = co_await broker_.wait_closed();
+        watch_.on_ended();
+        fail(advise(why, context));
+    } catch (const error& why) {
+        if (!stop_deadline_)
+            fail(advise(why, context));
+    }
+}
+
+void driver::on_connection_event(const any_client_event& event) {
+    watch_.on_event(event);
+    if (std::holds_alternative<client_event::recovered>(event))
+        on_connected();
+    if (const auto* waiting = std::get_if<client_event::waiting>(&event))
+        check_channel_limit(to_error(waiting->why));
+    if (const auto* lost = std::get_if<client_event::lost>(&event)) {
+        alarm_.clear();
+        for (auto& [queue, work] : lanes_)
+            if (work.active)
+                work.active->revoke();
+        check_channel_limit(to_error(lost->why));
+    }
+}
+
+void driver::on_connected() {
+    observe_clock();
+    clock_.on_connected();
+    for (auto& [queue, work] : lanes_)
+        work.runs.on_connected(corrected_time());
+    advance();
+}
+
+void driver::check_channel_limit(const error& fault) {
+    const bool is_limit = is_channel_limit(fault) || fault.code() == errc::channels_exhausted;
+    if (is_limit && !pool_.make_room(fault) && !has_had_turn_)
+        fail(advise(fault, make_advice_context(log_.tool(), to_, {})));
+}
+
+// --- the clock
+
+void driver::observe_clock() {
+    const std::chrono::seconds step =
+        clock_.observe(std::chrono::system_clock::now(), clock::now());
+    if (step != 0s)
+        for (auto& [queue, work] : lanes_)
+            work.runs.on_clock_corrected(step);
+}
+
+asio::awaitable<void> driver::correct_clock(turn& active) {
+    const clock::time_point asked_at = clock::now();
+    const std::optional<clock_reading> reading = co_await active.read_clock();
+    if (!reading)
+        log_.warning_once(
+            "no clock", fmt::format("cannot read the broker's clock, because queue '{}' does not "
+                                    "return its dead letters; keep this machine's clock right. If "
+                                    "an at-least-once policy applies, exempt the queue: {}",
+                                    active.state_queue(), policy_for(active.state_queue())));
+    observe_clock();
+    const std::chrono::seconds change = clock_.on_reading(reading, asked_at);
+    if (change == 0s)
+        co_return;
+    for (auto& [queue, work] : lanes_)
+        work.runs.on_clock_corrected(change);
+    if (clock_.offset() == 0s)
+        log_.info("this machine's clock agrees with the broker's again");
+    else
+        log_.important_warning(fmt::format("this machine's clock is {} {} the broker's; following "
+                                           "the broker's time until you synchronise them",
+                                           format_duration(std::chrono::abs(clock_.offset())),
+                                           clock_.offset() < 0s ? "ahead of" : "behind"));
+}
+
+// --- turns
+
+/// Runs after each event, and at each full second: a longer sleep would miss a step of the clock.
+void driver::advance() {
+    if (is_closed_)
+        return;
+    observe_clock();
+    // A queue without entries gets one turn, to note their removal.
+    std::erase_if(lanes_, [now = corrected_time()](const auto& each) {
+        const lane& work = each.second;
+        return work.runs.is_empty() && !work.active &&
+               (work.backoff > 0s || !work.runs.needs_turn(now));
+    });
+    const auto into_second = std::chrono::system_clock::now().time_since_epoch() % 1s;
+    timer_.ring_by(clock::now() + std::min<clock::duration>(1s - into_second, manager_.interval()),
+                   [this] { advance(); });
+
+    const std::string problem = obstacle();
+    if (phase_ == health::service_phase::starting && problem != "starting")
+        phase_ = health::service_phase::ready; // an outage must not delay the boot
+    const char* const ready = has_reload_failed_ ? "ready, but the last reload failed" : "ready";
+    if (manager_)
+        manager_.report(phase_, problem.empty() ? ready : printable(problem), false);
+
+    if (stop_deadline_)
+        close();
+    else if (watch_.is_connected() && alarm_.empty())
+        start_turns();
+}
+
+/// Queues that have failed take one turn at a time, which leaves the other to healthy queues.
+void driver::start_turns() {
+    const instant now = corrected_time();
+    std::size_t count = 0;
+    bool is_retrying = false;
+    std::multimap<clock::time_point, std::string> waiting; // the longest wait comes first
+    for (const auto& [queue, work] : lanes_) {
+        if (work.active && clock::now() < work.active_since + turn_time_max) {
+            ++count;
+            is_retrying = is_retrying || work.backoff > 0s;
+        }
+        if (!work.active && work.not_before <= clock::now() &&
+            (work.runs.needs_turn(now) || clock_.has_stepped()))
+            waiting.emplace(work.not_before, queue);
+    }
+    const std::size_t count_max = publisher_ && !pool_.is_short_of_channels() ? turn_count_max : 1;
+    for (const auto& [since, queue] : waiting) {
+        lane& work = lanes_.at(queue);
+        if (count >= count_max || (work.backoff > 0s && std::exchange(is_retrying, true)))
+            continue;
+        ++count;
+        work.active = std::make_unique<turn>(broker_, publisher_, queue);
+        work.active_since = clock::now();
+        asio::co_spawn(strand_, run_turn(queue, work), escalate);
+    }
+}
+
+asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
+    std::optional<advice> problem;
+    try {
+        problem = co_await publish_due_runs(queue, work);
+    } catch (const turn_error& failed) {
+        problem = failed.why;
+    } catch (const usage_error& mistake) {
+        problem = {mistake.what(), {}, exit_code::configuration};
+    } catch (const error& why) {
+        problem = advise(why, make_advice_context(log_.tool(), to_, schedule_queue_of(queue)));
+        check_channel_limit(why);
+    }
+    co_await work.active->close();
+    work.not_before = clock::now();
+    if (!problem) {
+        work.is_starting = false;
+        work.backoff = 0s;
+        if (!std::exchange(work.problem, {}).empty())
+            log_.info(fmt::format("scheduling for queue '{}' has resumed", queue));
+    } else if (!work.active->is_revoked() && !stop_deadline_) {
+        on_turn_failed(work, *problem);
+    }
+    const bool was_nacked = work.active->was_nacked();
+    work.active.reset();
+    // A channel that has met a queue without a leader nacks until the old leader's node is back.
+    // Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
+    const auto is_active = [](const auto& each) { return each.second.active != nullptr; };
+    if (was_nacked && std::ranges::none_of(lanes_, is_active) && !pool_.is_short_of_channels())
+        publisher_ = {};
+    timer_.ring_by(clock::now(), [this] { advance(); });
+}
+
+asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::string& queue,
+                                                                lane& work) {
+    const bool has_entries = !work.runs.is_empty();
+    if (!work.is_prepared && has_entries) {
+        const bool is_new = co_await work.active->prepare_queues(options_.shared, log_);
+        work.is_new = work.is_new || is_new;
+        if (work.problem.empty()) // or its markers would pile up
+            co_await work.active->await_leader();
+        work.is_prepared = true;
+    }
+    const bool will_retry = work.backoff == 0s && has_entries;
+    const std::chrono::seconds wait_max = will_retry ? first_wait_max : turn_wait_max;
+    history shared = co_await work.active->acquire(wait_max);
+    const table server = co_await broker_.server_properties();
+    version_ = version_of(server);
+    observe_clock();
+    if (clock_.needs_reading(clock::now()))
+        co_await correct_clock(*work.active);
+    if (stop_deadline_ || clock_.has_stepped())
+        co_return std::nullopt;
+    if (shared.revision == 0)
+        report_missing_history(queue, work);
+    turn_plan plan = work.runs.plan(shared, corrected_time());
+    std::optional<advice> problem = co_await work.active->publish(plan, options_.ttl);
+    run_log_.on_published(plan);
+    work.runs.record(plan, shared);
+    run_log_.on_recorded(plan, shared);
+    co_await work.active->release(shared);
+    work.runs.commit(plan);
+    work.has_history = true;
+    has_had_turn_ = true;
+    co_return problem;
+}
+
+/// No queue argument overrides a policy that expires the history, and it leaves no trace.
+void driver::report_missing_history(const std::string& queue, const lane& work) {
+    const std::string state_queue = schedule_queue_of(queue);
+    if (work.is_new && !work.has_history)
+        return log_.info(
+            fmt::format("created queue '{}'; its entries start from now", state_queue));
+    const std::string problem =
+        work.has_history ? fmt::format("the state in queue '{}' was deleted or has expired; "
+                                       "continuing from this scheduler's last run",
+                                       state_queue)
+                         : fmt::format("queue '{}' holds no state, so its entries start from now; "
+                                       "unless this is their first start, missed runs are lost",
+                                       state_queue);
+    log_.important_warning(
+        fmt::format("{}. If a message-ttl or expires policy applies, exempt the queue: {}", problem,
+                    policy_for(state_queue)));
+}
+
+std::string driver::policy_for(const std::string& state_queue) const {
+    return safe_policy(state_queue, to_.protocol.virtual_host, version_);
+}
+
+void driver::on_turn_failed(lane& work, const advice& why) {
+    work.is_unusable = work.is_starting && (why.code == exit_code::configuration ||
+                                            why.code == exit_code::no_permission);
+    if (!has_had_turn_ &&
+        std::ranges::all_of(lanes_, [](const auto& each) { return each.second.is_unusable; }))
+        return fail(why);
+    work.is_prepared = false;
+    work.not_before += work.backoff;
+    // The first failure is retried at once and in silence: the connection may be about to end, or
+    // the state queue may only need to be declared again.
+    if (work.backoff > 0s && std::exchange(work.problem, why.problem) != why.problem)
+        log_.error(why.problem + "; trying again", why.remedy);
+    work.backoff = std::clamp(2 * work.backoff, 1s, backoff_max);
+}
+
+// --- the end
+
+void driver::fail(const advice& why) {
+    if (stop_deadline_)
+        return;
+    log_.error(why.problem, why.remedy);
+    status_ = why.code;
+    stop();
+}
+
+void driver::stop() {
+    stop_deadline_ = clock::now() + stop_time_max;
+    phase_ = health::service_phase::stopping;
+    stop_signals_.stop();
+    stop_signals_.release();
+    advance();
+}
+
+/// Does nothing yet while a turn has runs to record, and time to do so.
+void driver::close() {
+    const bool is_recording = std::ranges::any_of(lanes_, [](const auto& each) {
+        return each.second.active && each.second.active->has_unrecorded_runs();
+    });
+    if (is_recording && clock::now() < stop_deadline_)
+        return;
+    if (is_recording && status_ == exit_code::ok) {
+        log_.warning("stopping before the broker has confirmed all runs; they may be repeated");
+        status_ = exit_code::temporary;
+    }
+    is_closed_ = true;
+    timer_.stop();
+    reload_signal_.cancel();
+    if (health_)
+        health_->stop();
+    pool_.close(); // ends the turns that still wait
+    log_.line().detach();
+}
+
+// --- health
+
+std::string driver::obstacle() const {
+    if (stop_deadline_)
+        return "stopping";
+    if (watch_.is_in_outage())
+        return "not connected to the broker";
+    if (!alarm_.empty())
+        return alarm_;
+    bool is_starting = !watch_.is_connected();
+    for (const auto& [queue, work] : lanes_) {
+        if (!work.problem.empty())
+            return work.problem;
+        is_starting = is_starting || work.is_starting;
+    }
+    return is_starting ? "starting" : "";
+}
+
+health::response driver::respond(const health::request& request) const {
+    const std::string problem = obstacle();
+    const std::string_view path = request.endpoint();
+    if (path == "/metrics")
+        return {200, run_log_.metrics(watch_.is_connected(), problem.empty(), has_reload_failed_)};
+    if (path != "/live" && path != "/ready")
+        return {404, "not found; use /live, /ready or /metrics\n"};
+    if (path == "/ready" && !problem.empty())
+        return {503, printable(problem) + "\n"};
+    return {200, "ok\n"};
+}
+
+} // namespace taskwire::tools::schedule

@@ -1,0 +1,104 @@
+#pragma once
+
+#include <commands/schedule/clock_offset.hpp>
+#include <commands/schedule/options.hpp>
+#include <commands/schedule/run_log.hpp>
+#include <commands/schedule/turn.hpp>
+#include <common/health/server.hpp>
+#include <common/health/service_manager.hpp>
+#include <common/io/alarm_clock.hpp>
+#include <common/io/end_signals.hpp>
+#include <queues/broker/connection_pool.hpp>
+#include <queues/broker/connection_watch.hpp>
+
+#include <asio/io_context.hpp>
+
+namespace taskwire::tools::schedule {
+
+/// The running scheduler. It takes a turn for each queue whose planner asks for one, two at a time.
+/// A turn that fails is tried again, and does not hold up the other queues.
+/// *Lifetimes*: the arguments are borrowed. *Thread safety*: none; everything on the strand.
+class driver {
+  public:
+    driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
+           reporter& log);
+
+    /// Returns the exit status.
+    int run();
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    /// The work for one queue.
+    struct lane {
+        explicit lane(std::size_t catch_up) : runs(catch_up) {}
+
+        planner runs;
+        std::unique_ptr<turn> active;
+        clock::time_point active_since = {};
+        clock::time_point not_before = {};
+        std::chrono::seconds backoff{0};
+        std::string problem;      // of the last turn
+        bool is_prepared = false; // its queues are known to exist
+        bool has_history = false; // this scheduler has stored one
+        bool is_new = false;      // this scheduler has created its state queue
+        bool is_starting = false; // it has had no turn since the program started
+        bool is_unusable = false; // its last turn found a mistake in the set-up
+    };
+
+    void load(const std::vector<entry>& entries, bool is_start);
+    void await_reload();
+
+    asio::awaitable<void> connect();
+    void on_connection_event(const any_client_event& event);
+    void on_connected();
+    void check_channel_limit(const error& fault);
+
+    instant corrected_time() const { return current_time() + clock_.offset(); }
+    void observe_clock();
+    asio::awaitable<void> correct_clock(turn& active);
+
+    void advance();
+    void start_turns();
+    asio::awaitable<void> run_turn(std::string queue, lane& work);
+    asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
+    void report_missing_history(const std::string& queue, const lane& work);
+    std::string policy_for(const std::string& state_queue) const;
+    void on_turn_failed(lane& work, const advice& why);
+
+    void fail(const advice& why);
+    void stop();
+    void close();
+
+    /// Why /ready fails; "" if it does not.
+    std::string obstacle() const;
+    health::response respond(const health::request& request) const;
+
+    asio::io_context& io_;
+    const schedule_options& options_;
+    const connect_options& to_;
+    reporter& log_;
+    strand strand_;
+    connection_pool pool_;
+    connection_watch watch_;
+    run_log run_log_;
+    client broker_;
+    broker_version version_; // at the last turn
+    publisher publisher_;
+    std::map<std::string, lane> lanes_; // by queue
+    clock_tracker clock_;
+    std::string alarm_; // why the broker blocks publishers; "" if it does not
+    alarm_clock timer_;
+    end_signals stop_signals_;
+    asio::signal_set reload_signal_;
+    std::optional<health::server> health_;
+    health::service_manager manager_;
+    health::service_phase phase_ = health::service_phase::starting;
+    std::optional<clock::time_point> stop_deadline_;
+    bool has_had_turn_ = false; // until then, a mistake in the set-up can end the program
+    bool has_reload_failed_ = false;
+    bool is_closed_ = false;
+    exit_code status_ = exit_code::ok;
+};
+
+} // namespace taskwire::tools::schedule

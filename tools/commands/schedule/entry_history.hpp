@@ -1,0 +1,61 @@
+#pragma once
+
+#include <commands/schedule/crontab.hpp>
+#include <commands/schedule/history.hpp>
+
+#include <span>
+
+namespace taskwire::tools::schedule {
+
+/// A range that ends further in the future was written by another clock, and is ignored.
+inline constexpr std::chrono::minutes clock_skew_max{1};
+
+/// One entry's part of a history. A named entry also reads and writes the runs of its unnamed form,
+/// so that each run is published once while only some schedulers have the name.
+///
+/// Other facts are stored as notes: empty ranges under the entry's key and a suffix. Release 0.3.0
+/// takes them for another scheduler's entries, and keeps them.
+/// *Lifetimes*: the arguments are borrowed.
+class entry_history {
+  public:
+    entry_history(history& shared, const entry& source, instant now)
+        : shared_(shared), source_(source), now_(now) {}
+
+    bool is_published(instant run) const;
+    std::optional<instant> last_run() const;
+    /// Up to when runs were published or skipped, by the ranges that had started at `time`.
+    std::optional<instant> end(instant time = instant::max()) const;
+    /// True if runs after end() are owed. False if the entry is new, was removed, or was last
+    /// scheduled with other times.
+    bool is_scheduled() const;
+    /// The end of the latest range, if that is too far in the future.
+    std::optional<instant> other_clock() const;
+
+    /// A scheduler has had the entry since `time`, and takes its first turn for it.
+    void on_loaded(instant time);
+    /// A scheduler takes a turn for the runs after `start`.
+    void on_turn(instant start);
+    void on_removed();
+    void add_run(instant run);
+
+  private:
+    std::span<const published_range> ranges_of(const std::string& key) const;
+    bool is_credible(const published_range& range) const;
+    bool contains(const std::string& key, instant run) const;
+    std::optional<instant> end_of(const std::string& key, instant time = instant::max()) const;
+    const std::string& leading_key() const;
+    std::string copies_key() const;
+    std::string times_key(const char* suffix) const;
+
+    void add_range(const std::string& key, published_range range);
+    bool add_run(const std::string& key, instant run);
+    void skip_to(const std::string& key, instant start);
+    void set_note(const std::string& key, instant time);
+    void erase_notes(const std::string& prefix);
+
+    history& shared_;
+    const entry& source_;
+    instant now_;
+};
+
+} // namespace taskwire::tools::schedule

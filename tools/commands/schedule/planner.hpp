@@ -1,0 +1,96 @@
+#pragma once
+
+#include <commands/schedule/entry_history.hpp>
+
+#include <memory>
+
+namespace taskwire::tools::schedule {
+
+/// The limit of `--catch-up all`, for each entry.
+inline constexpr std::size_t catch_up_max = 1000;
+/// A run that is later than this counts as missed. The broker drops a frozen scheduler sooner.
+inline constexpr std::chrono::minutes lateness_max{5};
+
+struct skipped_runs {
+    instant first;
+    instant last;
+    std::size_t count = 0; // stops at catch_up_max + 1
+};
+
+/// What one turn does for one entry.
+struct entry_plan {
+    std::shared_ptr<const entry> source;
+    std::vector<instant> runs = {}; // to publish, oldest first
+    std::optional<skipped_runs> skipped = {};
+    /// The caller counts the confirmed runs here. It publishes none after one that has failed.
+    std::size_t confirmed = 0;
+};
+
+struct planned_run {
+    instant time;
+    std::size_t entry_index = 0; // in turn_plan::entries
+};
+
+struct turn_plan {
+    instant now;
+    std::vector<entry_plan> entries = {};
+    std::optional<instant> other_clock = {}; // the end of a range that is too far in the future
+    std::ptrdiff_t removal_count = 0;
+
+    /// All runs, in the order of their times and then of their lines. A batch has at most one run
+    /// of an entry, so stopping after a batch with a refusal leaves no gap in any entry's history.
+    std::vector<std::vector<planned_run>> batches() const;
+};
+
+/// Decides which runs of one queue's entries this scheduler publishes: every run that is due and
+/// not in the shared history. A run that came due while the scheduler was not connected is missed,
+/// and only the latest `catch_up` of those are published. It does no I/O and reads no clock.
+///
+/// A turn calls plan(), publishes, calls record(), stores the history, and calls commit(). It may
+/// be abandoned at any point.
+class planner {
+  public:
+    explicit planner(std::size_t catch_up) : catch_up_(catch_up) {}
+
+    /// Entries that stay keep their place, also if they gain or lose a name. New ones start from
+    /// `now`, or if they `may_resume`, from where the history ends. It may be called during a turn.
+    void set_entries(const std::vector<entry>& entries, instant now, bool may_resume);
+    void on_connected(instant now) { connected_at_ = now; }
+    /// The times that set_entries() and on_connected() got need `change` added.
+    void on_clock_corrected(std::chrono::seconds change);
+
+    bool is_empty() const { return cursors_.empty(); }
+    bool needs_turn(instant now) const;
+
+    /// Also notes in `shared` where new entries start, and which ones were removed.
+    turn_plan plan(history& shared, instant now);
+    /// Adds the confirmed runs to `shared`.
+    void record(const turn_plan& turn, history& shared) const;
+    void commit(const turn_plan& turn);
+
+  private:
+    struct cursor {
+        std::shared_ptr<const entry> source;
+        instant done_until;
+        bool may_resume = false;
+        bool has_had_turn = false;  // which checks the clock
+        bool is_in_history = false; // in its present form
+        instant due_at = {};
+
+        bool has_clock_gone_back(instant now) const { return done_until > now + clock_skew_max; }
+        bool needs_turn(instant now) const {
+            return !is_in_history || due_at <= now || has_clock_gone_back(now);
+        }
+    };
+
+    static cursor carry_over(cursor place, const entry& edited, instant now);
+    entry_plan plan_entry(cursor& place, entry_history& past, instant now) const;
+    void forget_oldest_entries(history& shared) const;
+
+    std::size_t catch_up_;
+    instant connected_at_ = {};
+    std::map<std::string, cursor> cursors_;             // by entry::key
+    std::vector<std::shared_ptr<const entry>> removed_; // until the history has noted that
+};
+
+} // namespace taskwire::tools::schedule

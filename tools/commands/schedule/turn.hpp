@@ -1,0 +1,92 @@
+#pragma once
+
+#include <commands/schedule/clock_offset.hpp>
+#include <commands/schedule/planner.hpp>
+#include <common/cli/shared_options.hpp>
+#include <common/console/reporter.hpp>
+#include <queues/broker/advice.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <asio/cancellation_signal.hpp>
+
+#include <stdexcept>
+
+namespace taskwire::tools::schedule {
+
+inline constexpr std::chrono::seconds turn_wait_max{30};
+
+struct turn_error : std::runtime_error {
+    explicit turn_error(advice cause) : std::runtime_error(cause.problem), why(std::move(cause)) {}
+
+    advice why;
+};
+
+/// One scheduler's exclusive use of a queue's history. The history is a message in a queue with a
+/// single active consumer, so the broker gives the turn to one subscriber at a time, and passes it
+/// on when that one's channel or connection ends.
+/// *Lifetimes*: it must outlive its coroutines; the publisher is borrowed.
+/// *Errors*: throws turn_error or taskwire::error.
+class turn {
+  public:
+    /// All turns use the `shared` publisher, which the first one opens. Besides that, a turn has
+    /// one channel at a time.
+    turn(client broker, publisher& shared, std::string queue);
+
+    const std::string& state_queue() const { return state_queue_; }
+
+    /// Checks the work queue, or creates it with --create, and declares the state queue. Returns
+    /// true if the state queue is new.
+    asio::awaitable<bool> prepare_queues(const shared_options& options, reporter& log);
+    /// Returns false if the state queue is missing; otherwise checks it.
+    asio::awaitable<bool> find_state_queue();
+    /// Waits for a state queue that another scheduler may still be creating.
+    asio::awaitable<void> await_leader();
+
+    /// Waits for the turn, and returns the history.
+    asio::awaitable<history> acquire(std::chrono::seconds wait_max);
+    /// Returns nothing if the broker does not show its time.
+    asio::awaitable<std::optional<clock_reading>> read_clock();
+    /// Publishes runs until one fails or the turn's time is up, and sets their `confirmed`. Returns
+    /// the failure, if any.
+    asio::awaitable<std::optional<advice>> publish(turn_plan& plan,
+                                                   std::optional<std::chrono::milliseconds> ttl);
+    /// Stores the new history, and only then removes the old one.
+    asio::awaitable<void> release(const history& updated);
+    /// Ends the turn, also after an error.
+    asio::awaitable<void> close();
+
+    /// The connection is lost. The client would resume on the next one, but by then the turn may
+    /// be another scheduler's, so nothing more is published.
+    void revoke();
+    bool is_revoked() const { return is_revoked_; }
+    /// True from the first task until the history is stored: ending the turn now repeats runs.
+    bool has_unrecorded_runs() const { return has_unrecorded_runs_; }
+    /// True if the broker has nacked one of its messages.
+    bool was_nacked() const { return was_nacked_; }
+
+  private:
+    void require_connection() const;
+    advice on_unconfirmed(const publish_outcome& outcome, const std::string& queue);
+    asio::awaitable<void> declare_state_queue(bool exists);
+    asio::awaitable<publish_outcome> try_append(std::string_view type, std::string body);
+    asio::awaitable<void> append(std::string_view type, std::string body);
+    asio::awaitable<void> take(delivery message);
+    asio::awaitable<std::optional<delivery>> read_up_to(std::string nonce,
+                                                        std::chrono::seconds wait_max);
+    asio::awaitable<delivery> read_to_end();
+
+    client broker_;
+    publisher& publisher_;
+    std::string queue_;
+    std::string state_queue_;
+    consumer consumer_;
+    asio::cancellation_signal abort_open_; // of the consumer
+    delivery_id last_read_;
+    history latest_;
+    bool is_revoked_ = false;
+    bool was_nacked_ = false;
+    bool has_unrecorded_runs_ = false;
+};
+
+} // namespace taskwire::tools::schedule

@@ -1,0 +1,275 @@
+#include <commands/top/top_view.hpp>
+
+#include <common/units/duration.hpp>
+#include <common/units/number.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <numeric>
+#include <span>
+#include <tuple>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+constexpr std::size_t chart_height_max = 10;
+constexpr std::size_t chart_gap = 3;
+
+/// The parameters of a "select graphic rendition" sequence.
+namespace style {
+constexpr std::string_view plain;
+constexpr std::string_view heading = "1";
+constexpr std::string_view faint = "2";
+constexpr std::string_view alert = "33";
+constexpr std::string_view depth = "36";
+constexpr std::string_view throughput = "32";
+} // namespace style
+
+/// The lines of a screen. What does not fit is left out.
+class canvas {
+  public:
+    canvas(screen_size size, bool has_color) : size_(size), has_color_(has_color) {}
+
+    std::size_t width() const { return size_.width; }
+    std::size_t room() const { return size_.height - lines_.size(); }
+
+    std::string painted(std::string text, std::string_view how, std::size_t width_max) const {
+        cut_to_width(text, width_max);
+        return has_color_ && !how.empty() ? fmt::format("\x1b[{}m{}\x1b[0m", how, text) : text;
+    }
+    void add_painted(std::string line) {
+        if (room() > 0)
+            lines_.push_back(std::move(line));
+    }
+    void add(std::string text = {}, std::string_view how = style::plain) {
+        add_painted(painted(std::move(text), how, size_.width));
+    }
+    /// After a blank line. The first line is the headings.
+    void add_table(std::vector<std::string> lines, std::size_t height_max) {
+        constexpr std::size_t useful_height = 3;
+        height_max = std::min(height_max, room());
+        if (lines.size() < 2 || height_max < useful_height)
+            return;
+        if (lines.size() >= height_max) {
+            const std::size_t hidden = lines.size() + 2 - height_max;
+            lines.resize(height_max - 1);
+            lines.back() = fmt::format("… and {} more", hidden);
+        }
+        add();
+        for (const std::string& each : lines)
+            add(each, &each == &lines.front() ? style::heading : style::plain);
+    }
+    std::vector<std::string> take() { return std::move(lines_); }
+
+  private:
+    screen_size size_;
+    bool has_color_;
+    std::vector<std::string> lines_;
+};
+
+std::string spell_rate(std::optional<double> per_s) {
+    if (per_s && *per_s >= 0.0001 && *per_s < 0.95) // one decimal is too coarse for slow tasks
+        return fmt::format("{:.2g}/s", *per_s);
+    return per_s ? format_rate(*per_s) : "?";
+}
+
+std::string spell_time_left(const trend& of) {
+    const auto left = of.time_until_empty();
+    return left ? format_duration(*left) : "-";
+}
+
+/// Greater for a queue that needs attention more urgently.
+auto trouble_of(const queue_status& of) {
+    const bool is_unserved = of.ready > 0U && of.consumers == 0U && of.workers.empty();
+    const bool has_sick_worker =
+        of.silent_workers > 0U ||
+        std::ranges::any_of(of.workers, [](const auto& each) { return !each.not_ready.empty(); });
+    return std::tuple(of.state != queue_state::available, of.is_paused == true, has_sick_worker,
+                      of.failed > 0U, is_unserved, of.ready > 0U);
+}
+
+/// Drops columns from the right, and then shortens the names, so that the state stays visible.
+std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t width) {
+    constexpr std::size_t column_count_min = 3; // name, ready and state
+    constexpr std::size_t name_width_min = 5;
+    for (std::size_t name_width = width;;) {
+        const std::size_t column_count = rows.front().size();
+        std::vector<std::string> lines =
+            align_rows(rows, fmt::format("<{}<", std::string(column_count - 2, '>')));
+        if (join_lines(lines, width) == join_lines(lines) || name_width <= name_width_min)
+            return lines;
+        name_width -= column_count == column_count_min ? 1 : 0;
+        for (text_row& row : rows) {
+            if (column_count > column_count_min)
+                row.erase(row.end() - 2);
+            cut_to_width(row.front(), name_width);
+        }
+    }
+}
+
+/// The rows of `status`, with rates in place of the number of workers, which are listed below.
+/// If not all fit, the queues in trouble come first.
+std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
+    constexpr std::ptrdiff_t workers_column = 5;
+    std::vector<text_row> rows = queue_rows(state.queues);
+    for (std::size_t at = 0; at < rows.size(); ++at) {
+        const trend* const of = at == 0 ? nullptr : &state.trends[at - 1];
+        const text_row rates = of == nullptr
+                                   ? text_row{"IN", "OUT", "EMPTY IN"}
+                                   : text_row{spell_rate(of->rate_in()), spell_rate(of->rate_out()),
+                                              spell_time_left(*of)};
+        rows[at].insert(rows[at].erase(rows[at].begin() + workers_column), rates.begin(),
+                        rates.end());
+    }
+    std::vector<std::size_t> order(state.queues.size());
+    std::iota(order.begin(), order.end(), 0);
+    if (rows.size() >= room.height)
+        std::ranges::sort(order, std::greater{}, [&](std::size_t at) {
+            return std::pair(trouble_of(state.queues[at]), order.size() - at);
+        });
+    std::vector<text_row> sorted{rows.front()};
+    for (const std::size_t at : order)
+        sorted.push_back(std::move(rows[at + 1]));
+    return fit_queue_rows(std::move(sorted), room.width);
+}
+
+/// Or the start of a task's id would pass for the whole id.
+std::vector<std::string> mark_cuts(std::vector<std::string> lines, std::size_t width) {
+    for (std::string& each : lines) {
+        const std::size_t size = each.size();
+        cut_to_width(each, width);
+        if (each.size() < size && width > 0) {
+            cut_to_width(each, width - 1);
+            each += "…";
+        }
+    }
+    return lines;
+}
+
+/// On a narrow screen, lines of stderr take the place of the worker and then of the queue.
+std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std::size_t width) {
+    constexpr std::size_t stderr_width_min = 30;
+    std::vector<std::pair<std::chrono::milliseconds, text_row>> tasks;
+    for (const queue_status& each : queues)
+        for (const worker_report& worker : each.workers)
+            for (const worker_report::running_task& task : worker.oldest_tasks)
+                tasks.emplace_back(task.age, text_row{format_duration(task.age), each.queue,
+                                                      fmt::format("{}:{}", worker.host, worker.pid),
+                                                      task.id, task.stderr_line});
+    std::ranges::sort(tasks, std::greater{});
+    std::vector<text_row> rows{{"AGE", "QUEUE", "WORKER", "RUNNING TASK", ""}};
+    for (auto& [age, row] : tasks) {
+        if (!row.back().empty())
+            rows.front().back() = "STDERR";
+        rows.push_back(std::move(row));
+    }
+    for (std::string alignments = "><<<<";; alignments.pop_back()) {
+        std::vector<std::string> lines = align_rows(rows, alignments);
+        const std::size_t column = lines.front().find("STDERR");
+        if (column == std::string::npos || column + stderr_width_min <= width ||
+            alignments == "><<")
+            return mark_cuts(std::move(lines), width);
+        for (text_row& row : rows)
+            row.erase(row.end() - 3);
+    }
+}
+
+/// Bars for the last `size.width` values, the oldest at the left. An unknown value leaves a gap.
+struct chart {
+    double top = 0;
+    std::vector<std::string> lines;
+
+    chart(const std::vector<std::optional<double>>& all, screen_size size) {
+        static constexpr std::array bars{" ", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+        constexpr long steps = bars.size() - 1;
+        const auto values = std::span(all).last(std::min(all.size(), size.width));
+        for (const std::optional<double> each : values)
+            top = std::max(top, each.value_or(0));
+        const auto height = static_cast<long>(size.height);
+        const double scale = top > 0 ? static_cast<double>(steps * height) / top : 0;
+        for (long row = height - 1; row >= 0; --row) {
+            std::string& line = lines.emplace_back();
+            for (const std::optional<double> each : values) {
+                // Rounded without std::lround, because loading libm would slow down every start.
+                const auto halves = static_cast<long>(2 * each.value_or(0) * scale);
+                const long level = each ? std::max((halves + 1) / 2, 1L) : 0;
+                line += bars[static_cast<std::size_t>(std::clamp(level - row * steps, 0L, steps))];
+            }
+        }
+    }
+};
+
+void add_charts(canvas& to, const std::string& queue, const trend& of, std::size_t height) {
+    const std::size_t width = (to.width() - chart_gap) / 2;
+    const chart depth(of.depths(), {width, height});
+    const chart throughput(of.throughputs(), {width, height});
+    const auto add_pair = [&](const std::string& left, std::string_view left_style,
+                              const std::string& right, std::string_view right_style) {
+        to.add_painted(to.painted(fmt::format("{:{}}", left, width), left_style, width) +
+                       std::string(chart_gap, ' ') + to.painted(right, right_style, width));
+    };
+    to.add();
+    add_pair(
+        fmt::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
+        style::faint, fmt::format("{}: finished, up to {}", queue, spell_rate(throughput.top)),
+        style::faint);
+    for (std::size_t row = 0; row < height; ++row)
+        add_pair(depth.lines[row], style::depth, throughput.lines[row], style::throughput);
+}
+
+} // namespace
+
+std::vector<std::string> render_screen(const top_state& state, screen_size size, bool has_color) {
+    constexpr std::size_t chart_width_min = 30;
+    constexpr std::size_t chart_head_height = 2;
+    canvas screen(size, has_color);
+    screen.add(fmt::format("taskwire top   {}   {}   q quits", state.broker, state.time),
+               style::faint);
+    if (!state.outage.empty())
+        screen.add(state.outage + "; trying again", style::alert);
+    screen.add_table(queue_lines(state, {size.width, screen.room()}), screen.room());
+    for (const queue_status& each : state.queues) {
+        if (each.problem)
+            screen.add(each.problem->problem, style::alert);
+        for (const std::string& remark : remarks_on(each))
+            screen.add(remark, style::faint);
+    }
+    if (const std::string unchecked = describe_unchecked(state.queues); !unchecked.empty())
+        screen.add(unchecked, style::faint);
+    // The charts get up to half of the rest.
+    const std::size_t share = screen.room() / 2 / std::max<std::size_t>(state.queues.size(), 1);
+    if (share > chart_head_height && size.width >= chart_width_min)
+        for (std::size_t at = 0; at < state.queues.size(); ++at)
+            add_charts(screen, state.queues[at].queue, state.trends[at],
+                       std::min(share - chart_head_height, chart_height_max));
+    const std::vector<std::string> tasks = task_lines(state.queues, size.width);
+    const std::size_t task_height =
+        tasks.size() > 1 ? std::min(tasks.size() + 1, screen.room() / 2) : 0;
+    screen.add_table(worker_lines(state.queues), screen.room() - task_height);
+    screen.add_table(tasks, screen.room());
+    return screen.take();
+}
+
+std::string render_plain(const top_state& state) {
+    if (!state.outage.empty())
+        return fmt::format("{} {}\n", state.time, state.outage);
+    const std::vector<text_row> rows = queue_rows(state.queues);
+    std::string result;
+    for (std::size_t at = 0; at < state.queues.size(); ++at) {
+        const text_row& cells = rows[at + 1];
+        const trend& of = state.trends[at];
+        result += fmt::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
+                              "in {}, out {}, empty in {}\n",
+                              state.time, cells[0], cells[6], cells[1], cells[2], cells[3],
+                              cells[4], cells[5], spell_rate(of.rate_in()),
+                              spell_rate(of.rate_out()), spell_time_left(of));
+    }
+    return result;
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <commands/top/trend.hpp>
+#include <queues/stats/queue_status.hpp>
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+/// The output of `top`, as pure functions.
+namespace taskwire::tools::status {
+
+struct top_state {
+    std::string broker = {}; // its hosts
+    std::string time = {};   // of the last sample
+    std::string outage = {}; // why the last sample is missing; "" if it is not
+    std::vector<queue_status> queues = {};
+    std::vector<trend> trends = {}; // by queue
+};
+
+struct screen_size {
+    std::size_t width = 80;
+    std::size_t height = 24;
+};
+
+/// At most `size.height` lines that fit its width.
+std::vector<std::string> render_screen(const top_state& state, screen_size size, bool has_color);
+
+/// A line for each queue, for a log or a pipe.
+std::string render_plain(const top_state& state);
+
+} // namespace taskwire::tools::status

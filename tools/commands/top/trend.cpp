@@ -1,0 +1,110 @@
+#include <commands/top/trend.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::status {
+
+void trend::add(const queue_status& now, time_point at) {
+    sample next{at, now.ready, {}, {}};
+    if (now.ready) {
+        next.unfinished = *now.ready + now.waiting.value_or(0) + now.sum(&worker_report::running) +
+                          now.sum(&worker_report::prefetched);
+    }
+    std::map<std::string, std::uint64_t> totals;
+    std::uint64_t finished = 0;
+    for (const worker_report& each : now.workers) {
+        const std::uint64_t total = totals[each.id] = each.done + each.failed;
+        if (const auto before = finished_by_worker_.find(each.id);
+            before != finished_by_worker_.end())
+            finished += total - std::min(total, before->second);
+    }
+    finished_by_worker_ = std::move(totals);
+    if (!samples_.empty() && now.total(&worker_report::done))
+        next.finished = finished;
+    next.is_mid_task = next.finished == 0U && now.sum(&worker_report::running) > 0;
+    samples_.push_back(next);
+    if (samples_.size() > sample_count_max)
+        samples_.pop_front();
+}
+
+std::size_t trend::first_recent(std::size_t last) const {
+    std::vector<std::size_t> ends; // of the intervals that count, newest first
+    for (std::size_t at = last; at > 0 && ends.size() <= smoothing_count; --at)
+        if (!samples_[at].is_mid_task)
+            ends.push_back(at);
+    if (ends.size() <= smoothing_count)
+        return 0;
+    const std::size_t span = ends.front() - ends.back();
+    if (last - ends.front() >= span) // the tasks have stalled, so the old rate no longer applies
+        return ends.front();
+    // A window of constant length keeps the rate steady between two completions.
+    return std::min(last - span, ends[smoothing_count - 1] - 1);
+}
+
+double trend::seconds_since(std::size_t index) const {
+    return std::chrono::duration<double>(samples_.back().at - samples_[index].at).count();
+}
+
+/// Over the recent intervals in which everybody has answered.
+std::optional<double> trend::rate_out_at(std::size_t last) const {
+    if (!samples_[last].finished)
+        return std::nullopt;
+    double finished = 0;
+    std::chrono::duration<double> time{0};
+    for (std::size_t at = first_recent(last) + 1; at <= last; ++at) {
+        if (const count each = samples_[at].finished) {
+            finished += static_cast<double>(*each);
+            time += samples_[at].at - samples_[at - 1].at;
+        }
+    }
+    return time.count() > 0 ? std::optional(finished / time.count()) : std::nullopt;
+}
+
+std::optional<double> trend::rate_out() const {
+    return samples_.empty() ? std::nullopt : rate_out_at(samples_.size() - 1);
+}
+
+std::optional<double> trend::growth() const {
+    if (samples_.size() < 2)
+        return std::nullopt;
+    const std::size_t start = first_recent(samples_.size() - 1);
+    const count first = samples_[start].unfinished;
+    const count last = samples_.back().unfinished;
+    if (!first || !last)
+        return std::nullopt;
+    return (static_cast<double>(*last) - static_cast<double>(*first)) / seconds_since(start);
+}
+
+std::optional<double> trend::rate_in() const {
+    const auto out = rate_out();
+    const auto net = growth();
+    return out && net ? std::optional(std::max(*out + *net, 0.0)) : std::nullopt;
+}
+
+std::optional<std::chrono::seconds> trend::time_until_empty() const {
+    const double net = growth().value_or(0);
+    const std::uint64_t ready = net < 0 ? samples_.back().ready.value_or(0) : 0;
+    if (ready == 0)
+        return std::nullopt;
+    return std::chrono::ceil<std::chrono::seconds>(
+        std::chrono::duration<double>(static_cast<double>(ready) / -net));
+}
+
+std::vector<std::optional<double>> trend::depths() const {
+    std::vector<std::optional<double>> result;
+    result.reserve(samples_.size());
+    for (const sample& each : samples_)
+        result.push_back(each.ready ? std::optional(static_cast<double>(*each.ready))
+                                    : std::nullopt);
+    return result;
+}
+
+std::vector<std::optional<double>> trend::throughputs() const {
+    std::vector<std::optional<double>> result(samples_.size());
+    for (std::size_t at = 0; at < samples_.size(); ++at)
+        result[at] = rate_out_at(at);
+    return result;
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <queues/stats/queue_status.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::status {
+
+/// How one queue has changed over its last samples. The broker has no counters for AMQP clients, so
+/// tasks out are those that workers report as finished, and tasks in are those plus the growth.
+class trend {
+  public:
+    using time_point = std::chrono::steady_clock::time_point;
+    static constexpr std::size_t sample_count_max = 400;
+    /// Rates are averages over this many intervals, not counting those spent inside slow tasks.
+    static constexpr std::size_t smoothing_count = 5;
+
+    void add(const queue_status& now, time_point at);
+
+    /// Tasks per second; empty if unknown.
+    std::optional<double> rate_in() const;
+    std::optional<double> rate_out() const;
+    /// Empty unless the queue is shrinking.
+    std::optional<std::chrono::seconds> time_until_empty() const;
+
+    /// One for each sample, oldest first.
+    std::vector<std::optional<double>> depths() const;
+    std::vector<std::optional<double>> throughputs() const;
+
+  private:
+    struct sample {
+        time_point at;
+        count ready;
+        count unfinished;         // wherever they are
+        count finished;           // since the sample before
+        bool is_mid_task = false; // tasks are running, and none has finished
+    };
+
+    /// The growth of `unfinished` per second.
+    std::optional<double> growth() const;
+    std::optional<double> rate_out_at(std::size_t last) const;
+    /// The sample at which the average up to sample `last` starts.
+    std::size_t first_recent(std::size_t last) const;
+    double seconds_since(std::size_t index) const;
+
+    std::deque<sample> samples_;
+    std::map<std::string, std::uint64_t> finished_by_worker_;
+};
+
+} // namespace taskwire::tools::status

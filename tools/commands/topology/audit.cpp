@@ -1,0 +1,337 @@
+#include <commands/topology/audit.hpp>
+
+#include <commands/topology/definitions.hpp>
+#include <commands/topology/policy_audit.hpp>
+#include <common/io/escalate.hpp>
+#include <common/task_format/format.hpp>
+#include <common/units/duration.hpp>
+#include <queues/broker/related_queues.hpp>
+#include <queues/broker/schedule_queue.hpp>
+#include <queues/browse/unknown_outcome.hpp>
+#include <queues/stats/vhost_listing.hpp>
+
+#include <asio/co_spawn.hpp>
+#include <asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace taskwire::tools::topology {
+
+namespace {
+
+/// The user may not read the queue, so its zero is no proof.
+std::string doubt(const std::string& queue) {
+    return fmt::format("cannot check whether '{}' holds tasks: no permission to read it", queue);
+}
+
+std::vector<retry_priority> priorities_of(const topology_options& options) {
+    if (options.has_priorities)
+        return {retry_priority::normal, retry_priority::high};
+    return {retry_priority::normal};
+}
+
+std::vector<limit_queues> limits_of(const topology_options& options) {
+    std::vector<limit_queues> result;
+    for (const work_queue_names& each : options.queues) {
+        const std::string& name = options.limit_name.empty() ? each.work : options.limit_name;
+        if (options.shared_jobs)
+            result.push_back(plan_limit_queues(name, false));
+        if (options.shared_rate)
+            result.push_back(plan_limit_queues(name, true));
+        if (!options.limit_name.empty())
+            break;
+    }
+    return result;
+}
+
+} // namespace
+
+audit::audit(asio::io_context& io, const topology_options& options, const connect_options& to,
+             reporter& say)
+    : io_(io),
+      options_(options),
+      say_(say),
+      context_(make_advice_context(say.tool(), to, options.queues.front().work)),
+      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
+      pool_(strand_, to, options.shared.url_file, say) {
+    if (auto address = management::resolve_api(options.api_url, to))
+        api_.emplace(pool_, std::move(*address));
+}
+
+int audit::run() {
+    asio::co_spawn(strand_, work(), [this](const std::exception_ptr& fault) {
+        say_.line().detach();
+        escalate(fault);
+    });
+    io_.run();
+    return status_;
+}
+
+asio::awaitable<void> audit::work() {
+    try {
+        co_await inspect();
+    } catch (const error& fault) {
+        fail(advise(fault, context_));
+    } catch (const management::api_error& fault) {
+        fail(fault.reason());
+    }
+    pool_.close();
+}
+
+asio::awaitable<void> audit::inspect() {
+    client_ = co_await pool_.open_main();
+    if (options_.what == action::prune) {
+        for (const work_queue_names& each : options_.queues)
+            co_await prune(each.work);
+        co_return;
+    }
+    const std::vector<planned_queue> planned = co_await plan();
+    switch (options_.what) {
+    case action::print_commands:
+        text_ = render_commands(planned, {context_.vhost, context_.user, options_.queues,
+                                          bindings_of(options_.shared), limits_of(options_)});
+        break;
+    case action::print_definitions:
+        text_ = render_definitions(planned, context_.vhost, bindings_of(options_.shared));
+        break;
+    case action::compare:
+    case action::prune:
+        co_await compare(planned);
+        break;
+    }
+}
+
+asio::awaitable<std::vector<planned_queue>> audit::plan() {
+    const table server = co_await client_.server_properties();
+    std::vector<planned_queue> result;
+    const auto times = with_delay_queue_times(options_.retries.times);
+    const auto add = [&result](planned_queue next) {
+        if (std::ranges::count(result, next.name(), &planned_queue::name) == 0)
+            result.push_back(std::move(next));
+    };
+    for (const auto& [work, failed] : options_.queues) {
+        add(plan_work_queue(work, options_.shared.type, failed));
+        add(plan_failed_queue(failed, version_of(server)));
+        for (const retry_priority priority : priorities_of(options_))
+            std::ranges::for_each(plan_retry_queues(work, times, priority), add);
+    }
+    for (const limit_queues& each : limits_of(options_))
+        std::ranges::for_each(each.all(), add);
+    const broker_version version = version_of(server);
+    for (const work_queue_names& each : options_.queues) {
+        const bool is_included = co_await includes_schedule(each.work, version);
+        if (is_included)
+            add(plan_schedule_queue(each.work, version));
+    }
+    co_return result;
+}
+
+/// Without --schedule, a missing permission or another queue of that name is no error.
+asio::awaitable<bool> audit::includes_schedule(std::string queue, broker_version version) {
+    if (options_.has_schedule || options_.what != action::compare)
+        co_return options_.has_schedule;
+    try {
+        const std::string name = schedule_queue_of(queue);
+        const auto ready = co_await count_ready(client_, name);
+        if (!ready)
+            co_return false;
+        const std::string difference = co_await declare_schedule_queue(client_, queue, version);
+        const bool is_ours = difference.empty();
+        co_return is_ours;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    co_return false;
+}
+
+asio::awaitable<void> audit::compare(std::vector<planned_queue> planned) {
+    std::size_t width = 0;
+    for (const planned_queue& each : planned)
+        width = std::max(width, each.name().size());
+    for (const planned_queue& each : planned) {
+        const std::string state = co_await state_of(each);
+        text_ += fmt::format("{:<{}}  {}\n", each.name(), width, state);
+    }
+    co_await show_bindings(width);
+    co_await check_policies(planned);
+}
+
+/// Declared with the same arguments, a queue stays as it is; with others, too, but the broker
+/// names the first difference. That takes the configure permission.
+asio::awaitable<std::string> audit::state_of(planned_queue queue) {
+    std::optional<std::uint32_t> ready;
+    try {
+        ready = co_await count_ready(client_, queue.name());
+        if (!ready)
+            co_return "missing; it is created when it is needed";
+        has_first_queue_ = has_first_queue_ || queue.name() == options_.queues.front().work;
+        const std::string difference = co_await declare(client_, queue);
+        if (difference.empty())
+            co_return "as planned";
+        const bool is_former = co_await is_as_before(queue);
+        if (is_former)
+            co_return "as earlier releases planned it";
+        status_ = to_int(exit_code::failed_tasks);
+        co_return "differs: " + difference;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused || (!ready && !api_))
+            throw;
+    }
+    co_return fmt::format("{}; comparing it needs the configure permission",
+                          ready ? "exists" : "unknown");
+}
+
+asio::awaitable<void> audit::check_policies(std::vector<planned_queue> planned) {
+    if (!api_) {
+        say_.info("policies were not checked, and some can delete tasks; --api-url checks them");
+        co_return;
+    }
+    management::api& api = *api_;
+    vhost_facts vhost;
+    vhost.name = context_.vhost;
+    vhost.queues = co_await api.queues();
+    const std::string& queue = planned.front().name();
+    if (has_first_queue_ &&
+        std::ranges::count(vhost.queues, queue, &management::queue_info::name) == 0)
+        throw api.other_broker(queue);
+    vhost.policies = co_await api.policies();
+    vhost.queue_limit = co_await api.queue_limit();
+    const policy_report report = audit_policies(options_, planned, vhost);
+    text_ += report.text;
+    if (report.finding_count > 0)
+        status_ = to_int(exit_code::failed_tasks);
+}
+
+/// AMQP has no method that tells whether a binding is there without making it.
+asio::awaitable<void> audit::show_bindings(std::size_t width) {
+    const std::vector<binding> bindings = bindings_of(options_.shared);
+    for (const binding& each : bindings) {
+        const bool is_there = co_await exchange_may_exist(client_, each.exchange);
+        if (!is_there)
+            status_ = to_int(exit_code::failed_tasks);
+        text_ += fmt::format("{:<{}}  from exchange '{}' with key '{}': {}\n",
+                             options_.queues.front().work, width, each.exchange, each.key,
+                             is_there ? "bound when a worker starts" : "the exchange is missing");
+    }
+    if (!bindings.empty())
+        say_.info("to see the bindings that exist: rabbitmqctl list_bindings " +
+                  vhost_option(context_.vhost));
+}
+
+asio::awaitable<bool> audit::is_as_before(planned_queue which) {
+    const std::optional<planned_queue> former = which.former();
+    if (!former)
+        co_return false;
+    const std::string difference = co_await declare(client_, *former);
+    const bool is_same = difference.empty();
+    co_return is_same;
+}
+
+asio::awaitable<void> audit::prune(std::string queue) {
+    const std::vector<rung> unused = co_await find_unused(queue);
+    for (const rung& each : unused)
+        say_.info(fmt::format("'{}' is not in use; tasks in it: {}", each.name, each.tasks));
+    if (unused.empty()) {
+        say_.info(fmt::format("'{}' has no unused retry queues", queue));
+        co_return;
+    }
+    if (!options_.is_confirmed) {
+        say_.info("nothing was deleted; stop all producers and workers, then add --yes");
+        co_return;
+    }
+    std::string obstacle = co_await find_obstacle(queue, unused);
+    if (obstacle.empty()) {
+        say_.info(fmt::format("checking again in {}", spell_duration(options_.settle_time)));
+        asio::steady_timer pause(strand_, options_.settle_time);
+        co_await pause.async_wait(asio::use_awaitable);
+        obstacle = co_await find_obstacle(queue, unused);
+    }
+    if (!obstacle.empty()) {
+        fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
+        co_return;
+    }
+    try {
+        for (const rung& each : unused) {
+            co_await client_.request(spec::queue::delete_{.queue = each.name});
+            say_.info(fmt::format("deleted '{}'", each.name));
+        }
+    } catch (const error& fault) {
+        fail(advise_on_change(fault, context_, "run the command again to see what is left"));
+    }
+}
+
+/// Without the API, this asks for each time that may have been used.
+asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) {
+    std::vector<rung> result;
+    std::vector<std::string> names;
+    if (api_) {
+        const std::vector<std::string> prefixes(1, queue + ".retry.");
+        const auto listing = co_await status::vhost_listing::read(*api_, prefixes);
+        std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
+    } else {
+        std::vector<std::chrono::milliseconds> times = round_delays();
+        std::ranges::copy(options_.former_delays, std::back_inserter(times));
+        for (const auto time : with_delay_queue_times(times))
+            for (const retry_priority priority : priorities_of(options_))
+                names.push_back(retry_queue_name(queue, time, priority));
+    }
+    for (const auto time : with_delay_queue_times(options_.retries.times)) {
+        std::erase(names, retry_queue_name(queue, time));
+        std::erase(names, retry_queue_name(queue, time, retry_priority::high));
+    }
+    for (std::string& name : names) {
+        const queue_answer answer = co_await survey(control_, name);
+        if (const auto* counts = std::get_if<queue_counts>(&answer))
+            result.push_back({std::move(name), std::to_string(counts->ready)});
+        else if (const auto* none = std::get_if<no_count>(&answer))
+            result.push_back({std::move(name), "unknown, because " + none->why});
+    }
+    co_return result;
+}
+
+/// Returns why a task may be lost with the rungs; "" if none can be. No broker deletes a quorum
+/// queue only if it is empty, and none counts the tasks whose time is over but which QUEUE has not
+/// taken. They would be in QUEUE by now if it is there, and has room.
+asio::awaitable<std::string> audit::find_obstacle(std::string queue, std::vector<rung> unused) {
+    const queue_answer work = co_await survey(control_, queue);
+    if (std::holds_alternative<no_such_queue>(work))
+        co_return fmt::format("queue '{}' does not exist, and tasks may be waiting to return to it",
+                              queue);
+    if (const auto* none = std::get_if<no_count>(&work))
+        co_return none->why;
+    const auto counts = std::get<queue_counts>(work);
+    if (counts.consumers > 0)
+        co_return fmt::format("'{}' has consumers", queue);
+    if (counts.ready > 0)
+        co_return fmt::format("'{}' holds tasks and may be full; process them first", queue);
+    if (!counts.is_proven)
+        co_return doubt(queue);
+    for (const rung& each : unused) {
+        std::string obstacle = co_await find_tasks(each.name);
+        if (!obstacle.empty())
+            co_return obstacle;
+    }
+    co_return std::string{};
+}
+
+/// "" if the rung is surely empty.
+asio::awaitable<std::string> audit::find_tasks(std::string name) {
+    const queue_answer answer = co_await survey(control_, name);
+    if (const auto* none = std::get_if<no_count>(&answer))
+        co_return none->why;
+    const auto* counts = std::get_if<queue_counts>(&answer);
+    if (counts != nullptr && counts->ready > 0)
+        co_return fmt::format("tasks are waiting in '{}'", name);
+    co_return counts == nullptr || counts->is_proven ? std::string{} : doubt(name);
+}
+
+void audit::fail(const advice& what) {
+    status_ = to_int(what.code);
+    say_.error(what.problem, what.remedy);
+}
+
+} // namespace taskwire::tools::topology

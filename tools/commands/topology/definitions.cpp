@@ -1,0 +1,83 @@
+#include <commands/topology/definitions.hpp>
+
+#include <common/cli/shell_word.hpp>
+#include <common/encoding/table_json.hpp>
+#include <queues/broker/policy.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+namespace taskwire::tools::topology {
+
+std::string render_definitions(const std::vector<planned_queue>& queues, const std::string& vhost,
+                               const std::vector<binding>& bindings) {
+    nlohmann::ordered_json list = nlohmann::ordered_json::array();
+    for (const planned_queue& each : queues) {
+        list.push_back({{"name", each.name()},
+                        {"vhost", vhost},
+                        {"durable", true},
+                        {"auto_delete", false},
+                        {"arguments", to_json(each.arguments().view())}});
+    }
+    nlohmann::ordered_json all{{"queues", std::move(list)}};
+    for (const binding& each : bindings) {
+        all["bindings"].push_back({{"source", each.exchange},
+                                   {"vhost", vhost},
+                                   {"destination", queues.front().name()},
+                                   {"destination_type", "queue"},
+                                   {"routing_key", each.key},
+                                   {"arguments", nlohmann::ordered_json::object()}});
+    }
+    return all.dump(2, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+}
+
+/// rabbitmqctl may run as another user, in another folder, and not every version reads stdin. A
+/// worker itself declares leases and the queue of the roll call, and a producer its reply queue. A
+/// worker asks how many tasks a rung holds: by basic.get if it seems to be empty, and from
+/// RabbitMQ 4.3 on only who has a right on a queue may ask at all
+/// (check_any_resource_access_permitted in rabbit_channel.erl).
+std::string render_commands(const std::vector<planned_queue>& queues, const tenant& whose) {
+    std::vector<std::string> configured;
+    std::vector<std::string> read;
+    for (const auto& [work, failed] : whose.queues) {
+        const std::string queue = quoted_for_pattern(work);
+        configured.push_back(
+            fmt::format(R"(^{}\.((lease|reply)\..+|roll-call|paused|schedule)$)", queue));
+        read.push_back(
+            fmt::format(R"(^({0}|{1}|{0}\.((retry|lease|reply)\..+|roll-call|schedule))$)", queue,
+                        quoted_for_pattern(failed)));
+    }
+    for (const limit_queues& each : whose.limits) { // they expire, so workers declare them again
+        read.push_back(
+            fmt::format(R"(^{}(\.waiting|\.starts)?$)", quoted_for_pattern(each.permits.name())));
+        configured.push_back(read.back());
+    }
+    const std::string configurable = fmt::format("{}", fmt::join(configured, "|"));
+    std::string readable = fmt::format("{}", fmt::join(read, "|"));
+    std::string writable = R"(^amq\.default$)";
+    if (!whose.bindings.empty())
+        writable += fmt::format("|^{}$", quoted_for_pattern(whose.queues.front().work));
+    for (const binding& each : whose.bindings)
+        readable += fmt::format("|^{}$", quoted_for_pattern(each.exchange));
+    std::string rights =
+        fmt::format("rabbitmqctl set_permissions {} {}", vhost_option(whose.vhost),
+                    shell_operands({whose.user, configurable, writable, readable}));
+    std::replace(rights.begin(), rights.end(), '\n', ' '); // it stays a comment
+    return fmt::format(R"(# Queues that exist stay as they are.
+file=$(mktemp) && chmod 644 "$file"
+cat >"$file" <<'END'
+{}END
+rabbitmqctl import_definitions "$file"
+rm "$file"
+
+# The permissions below cannot read a queue's properties, so start workers with --ordinary-queues,
+# unless a queue is auto-delete, expires, or has a single active consumer.
+# The permissions that taskwire needs. They would replace the user's others in this vhost:
+# {}
+)",
+                       render_definitions(queues, whose.vhost, whose.bindings), rights);
+}
+
+} // namespace taskwire::tools::topology

@@ -1,0 +1,52 @@
+#include <commands/worker/connections.hpp>
+
+#include <queues/broker/advice.hpp>
+
+#include <algorithm>
+
+namespace taskwire::tools::worker {
+
+connections::connections(const strand& executor, const connect_options& to,
+                         const worker_options& options, const scheduling::scheduler& tasks,
+                         reporter& log)
+    : connection_pool(executor, to, options.shared.url_file, log),
+      tasks_(tasks),
+      may_overflow_(std::ranges::any_of(options.queues, [&to](const queue_choice& each) {
+          constexpr std::size_t refusal_size_max = 140; // without the queue's name and the vhost
+          return refusal_may_overflow(each.name, to, refusal_size_max);
+      })) {
+    on_blocked(purpose::control, [&log](bool is_alarm, std::string_view reason) {
+        log.warning(describe_blocked(is_alarm, reason));
+    });
+    on_sharing(purpose::control, [this, &log](const error& refusal) {
+        log.warning_once("cannot open a second connection: " +
+                         advise(refusal, make_advice_context({}, broker(), {})).problem +
+                         "; using the first, where a memory or disk alarm can hold up all tasks");
+    });
+}
+
+asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) {
+    const bool is_safe =
+        !may_overflow_ &&
+        (risk == request_risk::none || (risk == request_risk::without_leader && tasks_.is_idle()));
+    const sharing rule = is_safe || risk == request_risk::alarm ? sharing::allowed : sharing::never;
+    if (!is_short_of_channels()) {
+        try {
+            pooled_channel own;
+            if (is_safe &&
+                (control_.is_blocked() || (risk == request_risk::none && may_use_main())))
+                own.handle = co_await main().open_channel();
+            else
+                own = co_await open_channel(purpose::control, rule);
+            co_return side_channel(control_, own);
+        } catch (const error& fault) {
+            if (!make_room(fault))
+                throw;
+        }
+        co_await await_closed_channels();
+    }
+    co_await connection_for(purpose::control, rule);
+    co_return side_channel(control_);
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <commands/worker/options/options.hpp>
+#include <commands/worker/scheduler/scheduler.hpp>
+#include <queues/broker/connection_pool.hpp>
+#include <queues/broker/side_channel.hpp>
+
+namespace taskwire::tools::worker {
+
+/// When a request can block or close its connection.
+enum class request_risk {
+    none,
+    alarm,          // a publish
+    without_leader, // a basic.get
+    always,         // see refusal_may_overflow
+};
+
+/// The pool of a worker. RabbitMQ closes a connection that exceeds a limit on channels, so services
+/// open none on the main connection while a task is running, unless the control connection is
+/// unusable. *Lifetimes*: the scheduler is borrowed.
+class connections : public connection_pool {
+  public:
+    connections(const strand& executor, const connect_options& to, const worker_options& options,
+                const scheduling::scheduler& tasks, reporter& log);
+
+    control_channel& control() { return control_; }
+    asio::awaitable<side_channel> open_side_channel(request_risk risk = request_risk::none);
+    /// True if the refusal of any request about the worker's queues can close its connection.
+    bool may_overflow() const { return may_overflow_; }
+    /// True if a service may open a channel on the main connection now.
+    bool may_use_main() const {
+        return !is_short_of_channels() && !may_overflow_ && !tasks_.has_tasks_in_progress();
+    }
+
+  private:
+    const scheduling::scheduler& tasks_;
+    control_channel control_{*this};
+    bool may_overflow_;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,142 @@
+#include <commands/worker/intake/ack_receipts.hpp>
+
+#include <common/io/escalate.hpp>
+#include <common/io/wake_up.hpp>
+#include <queues/broker/errors.hpp>
+#include <queues/broker/queue_stats.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <taskwire/proto/pending_settlements.hpp>
+
+#include <asio/co_spawn.hpp>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::chrono::seconds receipt_time_max{8};
+constexpr std::chrono::milliseconds consumer_check_pause{10};
+constexpr std::chrono::milliseconds consumer_check_time_max{500};
+constexpr spec::channel::flow round_trip{.active = true};
+
+} // namespace
+
+void ack_receipts::on_settled(const scheduling::origin& from, const consumer& source,
+                              proto::channel_id on, std::size_t count, bool requeues) {
+    used_channel& used = channels_.try_emplace(on.epoch, used_channel{from}).first->second;
+    used.count += count;
+    if (requeues || used.may_hold_back) // a channel that closes requeues, too
+        return;
+    const queue_traits& traits = queues_[from.queue].traits;
+    used.may_hold_back = traits.may_be_quorum() && used.count - used.barrier_count >
+                                                       proto::pending_settlements::forwarded_max;
+    if (used.may_hold_back || tasks_.is_draining())
+        used.source = source;
+    ask_early(on.epoch);
+}
+
+void ack_receipts::on_barrier(const scheduling::origin& from) {
+    if (!tasks_.is_draining())
+        return forget(from);
+    for (auto& [epoch, used] : channels_) {
+        if (used.from != from)
+            continue;
+        used.barrier_count = used.count;
+        used.may_hold_back = false;
+        ask_early(epoch); // cancel-ok precedes the commit, so a round trip is still due
+    }
+}
+
+/// A drain can take hours, and a connection that is lost meanwhile would leave this in doubt.
+void ack_receipts::ask_early(std::uint64_t epoch) {
+    used_channel& used = channels_.at(epoch);
+    if (!used.source || used.may_hold_back || tasks_.is_idle() ||
+        std::exchange(used.is_asking, true))
+        return;
+    used.source.request(round_trip,
+                        [this, epoch, count = used.count](const auto& fault, const auto&) {
+                            const auto found = channels_.find(epoch);
+                            if (fault || found == channels_.end())
+                                return;
+                            found->second.is_asking = false;
+                            if (found->second.count == count)
+                                found->second.source = {};
+                            ask_early(epoch);
+                        });
+}
+
+void ack_receipts::forget(const scheduling::origin& from) {
+    std::erase_if(channels_, [&from](const auto& each) { return each.second.from == from; });
+}
+
+void ack_receipts::on_disconnected() {
+    if (!tasks_.is_draining()) // otherwise collect() reports the loss
+        channels_.clear();
+}
+
+bool ack_receipts::is_any_due() const {
+    return std::ranges::any_of(
+        channels_, [](const auto& each) { return static_cast<bool>(each.second.source); });
+}
+
+asio::awaitable<bool> ack_receipts::collect(const delivery_sink& sink) {
+    const auto answered = std::make_shared<wake_up>(over_.executor());
+    const auto on_answer = [this, answered](const std::exception_ptr& fault, bool is_sure) {
+        escalate(fault);
+        is_in_doubt_ = is_in_doubt_ || !is_sure;
+        --awaited_count_;
+        answered->now();
+    };
+    for (const auto& [epoch, used] : std::exchange(channels_, {})) {
+        if (!used.source)
+            continue;
+        ++awaited_count_;
+        asio::co_spawn(over_.executor(), ask(used, sink), on_answer);
+    }
+    const auto end = std::chrono::steady_clock::now() + receipt_time_max;
+    while (awaited_count_ > 0 && std::chrono::steady_clock::now() < end)
+        co_await answered->wait_until(end);
+    is_in_doubt_ = is_in_doubt_ || awaited_count_ > 0;
+    co_return !is_in_doubt_;
+}
+
+/// basic.get is the last resort, because the task that it may bring has to be handed back.
+asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& sink) {
+    try {
+        co_await used.source.request(round_trip);
+        if (!used.may_hold_back)
+            co_return true;
+        const bool is_committed = co_await await_no_consumer(used.from.queue);
+        if (is_committed)
+            co_return true;
+        const spec::basic::get barrier{.queue = queues_[used.from.queue].name};
+        got answer = co_await used.source.request(barrier);
+        if (!answer.empty && !is_in_doubt_) // otherwise the worker is closing
+            sink.put({.queue = used.from.queue}, used.source, std::move(answer.message));
+        co_return true;
+    } catch (const error& fault) {
+        // A queue with a single active consumer refuses basic.get, but only after the commit.
+        co_return fault.code() == reply_code::resource_locked || is_missing(fault);
+    }
+}
+
+/// A quorum queue counts a cancelled consumer until all of its settlements are committed.
+asio::awaitable<bool> ack_receipts::await_no_consumer(std::size_t queue) {
+    if (over_.is_short_of_channels())
+        co_return false;
+    const auto end = std::chrono::steady_clock::now() + consumer_check_time_max;
+    try {
+        const side_channel on = co_await over_.open_side_channel();
+        for (wake_up pause(over_.executor()); std::chrono::steady_clock::now() < end;) {
+            const queue_counts counts = co_await read_queue_counts(on, queues_[queue].name);
+            if (counts.ready == 0 || counts.consumers == 0)
+                co_return counts.ready > 0; // a busy leader reports two zeros
+            co_await pause.wait_for(consumer_check_pause);
+        }
+    } catch (const error&) {
+        co_return false;
+    }
+    co_return false;
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <commands/worker/intake/delivery_sink.hpp>
+#include <commands/worker/work_queue.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
+namespace taskwire::tools::worker {
+
+/// Makes sure that the broker has the last acknowledgements of each channel. A channel that could
+/// lose some by closing (see proto::pending_settlements) stays open until its next barrier, which
+/// is a cancel or a fetch. At the worker's exit, collect() asks the broker about the rest.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class ack_receipts {
+  public:
+    ack_receipts(connections& over, const work_queues& queues, const scheduling::scheduler& tasks)
+        : over_(over), queues_(queues), tasks_(tasks) {}
+
+    /// `count`: into how many settlements the broker splits the method.
+    void on_settled(const scheduling::origin& from, const consumer& source, proto::channel_id on,
+                    std::size_t count, bool requeues);
+    void on_barrier(const scheduling::origin& from);
+    void forget(const scheduling::origin& from);
+    void on_channel_lost(proto::channel_id on) { channels_.erase(on.epoch); }
+    void on_disconnected();
+
+    bool is_any_due() const;
+    /// Returns false if an acknowledgement may be lost. It can put a task into the sink.
+    asio::awaitable<bool> collect(const delivery_sink& sink);
+
+  private:
+    struct used_channel {
+        scheduling::origin from;
+        std::size_t count = 0;         // of settlements
+        std::size_t barrier_count = 0; // of those before the last barrier
+        bool may_hold_back = false;
+        consumer source = {}; // set if a receipt is due
+        bool is_asking = false;
+    };
+
+    void ask_early(std::uint64_t epoch);
+    asio::awaitable<bool> ask(used_channel used, const delivery_sink& sink);
+    asio::awaitable<bool> await_no_consumer(std::size_t queue);
+
+    connections& over_;
+    const work_queues& queues_;
+    const scheduling::scheduler& tasks_;
+    std::map<std::uint64_t, used_channel> channels_; // by epoch
+    std::size_t awaited_count_ = 0;
+    bool is_in_doubt_ = false;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <commands/worker/intake/in_flight.hpp>
+
+#include <taskwire/consumer_options.hpp>
+
+#include <asio/awaitable.hpp>
+
+#include <functional>
+
+namespace taskwire::tools::worker {
+
+/// Where consumers and fetchers put their deliveries.
+struct delivery_sink {
+    std::function<void(const scheduling::origin&, delivery_source, delivery&&)> put;
+    /// True while the deliveries in the worker use too much memory.
+    std::function<bool()> is_full;
+    /// Waits until that is over, but only for as long as the broker tolerates a stalled reader.
+    std::function<asio::awaitable<void>()> await_space;
+    /// What a consumer needs so that the broker has to wait meanwhile.
+    consumer_options options = {};
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,191 @@
+#include <commands/worker/intake/fetcher.hpp>
+
+#include <commands/worker/intake/queue_consumer.hpp>
+#include <queues/broker/queue_stats.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <asio/redirect_error.hpp>
+
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// A consumer that gets nothing for this long may have lost its tasks to other workers.
+constexpr std::chrono::milliseconds silence_max{100};
+/// If the queue is not empty after this many checks, it serves only other consumers.
+constexpr int silence_check_count_max = 10;
+
+} // namespace
+
+asio::awaitable<std::optional<queue_counts>> fetcher::poll() {
+    try {
+        const consumer on = co_await usual_channel();
+        const queue_counts counts = co_await read_queue_counts(on, queue_.name);
+        co_return counts;
+    } catch (const error& fault) {
+        report(fault);
+    }
+    co_return std::nullopt;
+}
+
+asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action::fetch request) {
+    std::optional<std::uint32_t> ready;
+    if (sink_.is_full())
+        co_await sink_.await_space();
+    if (sink_.is_full())
+        co_return ready;
+    try {
+        if (request.is_probe) {
+            ready = co_await probe();
+        } else if (request.uses_consumer) {
+            co_await consume(request.count);
+        } else {
+            const consumer on = co_await usual_channel();
+            ready = co_await get(on, from_);
+        }
+    } catch (const error& fault) {
+        report(fault);
+    }
+    if (request.uses_consumer)
+        acks_.release(queue_.number);
+    co_return ready;
+}
+
+asio::awaitable<bool> fetcher::prepare_consumer() {
+    const queue_traits& traits = queue_.traits;
+    std::optional<queue_counts> counts;
+    if (traits.may_be_quorum() && !traits.has_single_active_consumer)
+        counts = co_await poll();
+    channel_ = {};
+    try {
+        if (counts && may_lack_leader(*counts))
+            co_await probe();
+    } catch (const error& fault) {
+        report(fault);
+        co_return false;
+    }
+    co_return true;
+}
+
+/// A channel that is replaced stays open until its deliveries are settled.
+asio::awaitable<consumer> fetcher::usual_channel() {
+    if (!channel_ || channel_.reason()) {
+        forget_closed_channel();
+        const table arguments = queue_.consumer_arguments;
+        consumer_options options = sink_.options;
+        options.arguments = arguments.view();
+        options.on_demand = true;
+        channel_ = co_await over_.main().open_consumer(queue_.name, options);
+        from_ = new_origin();
+    }
+    co_return channel_;
+}
+
+/// It is skipped while the control connection is unusable. If that is refused, it uses the
+/// main one, if no task is running.
+asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
+    if (over_.control().is_blocked() || over_.control().awaits_confirm())
+        co_return std::nullopt;
+    pooled_channel on;
+    try {
+        on = co_await over_.open_channel(purpose::control, sharing::never);
+    } catch (const error& fault) {
+        if (over_.make_room(fault) || !over_.may_use_main())
+            co_return std::nullopt;
+    }
+    if (!on.handle) {
+        const consumer usual = co_await usual_channel();
+        const std::uint32_t ready = co_await get(usual, from_);
+        co_return ready;
+    }
+    const std::uint32_t ready = co_await get(on.handle, new_origin(true));
+    on = {};
+    over_.close_soon();
+    co_return ready;
+}
+
+template <class Channel>
+asio::awaitable<std::uint32_t> fetcher::get(Channel on, scheduling::origin from) {
+    const spec::basic::get request{.queue = queue_.name};
+    acks_.receipts().on_barrier(from);
+    got answer = co_await on.request(request);
+    if (!answer.empty && !is_closed_)
+        sink_.put(from, std::move(on), std::move(answer.message));
+    co_return answer.message_count;
+}
+
+asio::awaitable<void> fetcher::consume(std::size_t count) {
+    // A refusal of the arguments would close the channel, and requeue its tasks.
+    const bool has_arguments = !queue_.consumer_arguments.empty();
+    if (has_arguments && !has_consumed_ && deliveries_.unsettled_count(from_) > 0)
+        channel_ = {};
+    const consumer on = co_await usual_channel();
+    const scheduling::origin from = from_;
+    try {
+        co_await on.set_prefetch(static_cast<std::uint16_t>(count));
+        acks_.receipts().on_barrier(from);
+        co_await on.resume();
+    } catch (const error& refusal) {
+        if (drop_arguments(queue_, refusal, has_arguments))
+            co_return;
+        throw;
+    }
+    has_consumed_ = true;
+    co_await receive(on, from, count);
+}
+
+/// The consumer pauses by itself after `count` tasks. If fewer come, it is paused once no delivery
+/// can be on its way; see is_empty_for.
+asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std::size_t count) {
+    int check_count = 0;
+    int empty_count = 0;
+    bool is_paused = false;
+    for (std::size_t received = 0; received < count && !is_closed_;) {
+        if (sink_.is_full())
+            co_await sink_.await_space();
+        const auto wait = is_paused || empty_count > 0 ? std::chrono::milliseconds{0} : silence_max;
+        std::optional<delivery> next = co_await on.next_within(wait);
+        if (next) {
+            if (++received == 1 && count > 1) // an acknowledgement would give it new credit
+                acks_.hold(from);
+            check_count = empty_count = 0;
+            sink_.put(from, on, *std::move(next));
+        } else if (is_paused) {
+            break;
+        } else if (empty_count < 2 && ++check_count <= silence_check_count_max) {
+            const bool is_empty = co_await is_empty_for(on, queue_.name);
+            empty_count = is_empty ? empty_count + 1 : 0;
+        } else {
+            co_await on.pause();
+            is_paused = true;
+        }
+    }
+}
+
+void fetcher::report(const error& fault) const {
+    forget_closed_channel();
+    if (!is_closed_ && !over_.make_room(fault) && !names_another_queue(fault, queue_.name) &&
+        (is_away(fault) || is_channel_error(fault) || fault.code() == errc::channels_exhausted))
+        on_failed_(fault);
+}
+
+/// The receipts learn of a lost connection from the worker.
+void fetcher::forget_closed_channel() const {
+    const std::optional<close_reason> reason = channel_ ? channel_.reason() : std::nullopt;
+    if (reason && is_channel_error(error(failure{reason->code})))
+        acks_.receipts().forget(from_);
+}
+
+asio::awaitable<void> fetcher::close() {
+    is_closed_ = true;
+    if (const consumer last = std::exchange(channel_, {})) {
+        std::error_code closed; // an error means that it is closed already
+        co_await last.close(asio::redirect_error(asio::use_awaitable, closed));
+    }
+}
+
+} // namespace taskwire::tools::worker

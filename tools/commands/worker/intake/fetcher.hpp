@@ -1,0 +1,74 @@
+#pragma once
+
+#include <commands/worker/connections.hpp>
+#include <commands/worker/intake/ack_sender.hpp>
+#include <commands/worker/intake/delivery_sink.hpp>
+#include <commands/worker/scheduler/actions.hpp>
+#include <commands/worker/work_queue.hpp>
+#include <common/task_format/queue_counts.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+
+namespace taskwire::tools::worker {
+
+/// Executes the scheduler's polls and fetches for one queue. They share one channel, so a request
+/// that hangs or is refused affects no other queue. The channel is that of a consumer, which is
+/// paused except during a fetch that needs it.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class fetcher {
+  public:
+    /// `on_failed` gets the errors that concern this queue, but not those of a lost connection.
+    fetcher(connections& over, work_queue& queue, std::size_t number, const delivery_sink& sink,
+            const in_flight& deliveries, ack_sender& acks,
+            std::function<void(const error&)> on_failed)
+        : over_(over),
+          queue_(queue),
+          sink_(sink),
+          deliveries_(deliveries),
+          acks_(acks),
+          on_failed_(std::move(on_failed)),
+          from_{.queue = number} {}
+
+    /// Returns nothing if it has failed.
+    asio::awaitable<std::optional<queue_counts>> poll();
+    /// Returns how many tasks are left in the queue, if the broker has said so.
+    asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
+    /// Probes a queue that may have no leader, and returns false if that fails. It also lets its
+    /// own channel close, which a queue with a consumer does not need.
+    asio::awaitable<bool> prepare_consumer();
+    /// Closes the channel, after all acknowledgements. Ignores errors.
+    asio::awaitable<void> close();
+
+  private:
+    asio::awaitable<consumer> usual_channel();
+    asio::awaitable<std::optional<std::uint32_t>> probe();
+    template <class Channel>
+    asio::awaitable<std::uint32_t> get(Channel on, scheduling::origin from);
+    asio::awaitable<void> consume(std::size_t count);
+    asio::awaitable<void> receive(consumer on, scheduling::origin from, std::size_t count);
+    scheduling::origin new_origin(bool is_probe = false) {
+        return {from_.queue, {}, ++channel_count_, is_probe};
+    }
+    void report(const error& fault) const;
+    void forget_closed_channel() const;
+
+    connections& over_;
+    work_queue& queue_;
+    const delivery_sink& sink_;
+    const in_flight& deliveries_;
+    ack_sender& acks_;
+    std::function<void(const error&)> on_failed_;
+    consumer channel_;
+    scheduling::origin from_; // of that channel
+    std::uint64_t channel_count_ = 0;
+    bool has_consumed_ = false;
+    bool is_closed_ = false;
+};
+
+} // namespace taskwire::tools::worker

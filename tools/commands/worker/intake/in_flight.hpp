@@ -1,0 +1,68 @@
+#pragma once
+
+#include <commands/worker/scheduler/types.hpp>
+
+#include <taskwire/channel.hpp>
+#include <taskwire/consumer.hpp>
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <variant>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// The handle through which a delivery is settled. It keeps the delivery's channel open.
+using delivery_source = std::variant<std::monostate, consumer, channel>;
+
+struct held_delivery {
+    scheduling::delivery_number number = 0;
+    scheduling::origin from;
+    delivery_source source; // empty once it is settled
+    std::shared_ptr<const delivery> message;
+    std::string id;
+
+    bool is_unsettled() const { return !std::holds_alternative<std::monostate>(source); }
+};
+
+/// The deliveries that a worker holds, by the scheduler's numbers. Most leave in the order in which
+/// they came, which costs neither a search nor an allocation.
+/// *Lifetimes*: a reference is valid until a delivery is forgotten. *Thread safety*: none.
+class in_flight {
+  public:
+    /// Numbers must grow.
+    void add(held_delivery&& next) {
+        bytes_ += next.message->size();
+        deliveries_.push_back(std::move(next));
+    }
+    /// *Errors*: throws std::out_of_range.
+    held_delivery& at(scheduling::delivery_number number);
+    /// Does nothing if it is not here.
+    void forget(scheduling::delivery_number number);
+
+    /// True if that channel has no unsettled delivery before `number`.
+    bool is_first(scheduling::delivery_number number, const scheduling::origin& from,
+                  proto::channel_id on) const;
+    std::size_t unsettled_count(const scheduling::origin& from) const;
+    bool has_unsettled_probe() const;
+    std::size_t bytes() const { return bytes_; }
+
+    struct closed_channel {
+        scheduling::origin from;
+        close_reason reason;
+    };
+    /// Finds the channels that have closed with fetched deliveries on them. Nothing else reports
+    /// that, because nothing waits for a delivery there. Each is returned once.
+    std::vector<closed_channel> take_closed_channels();
+
+  private:
+    held_delivery* find(scheduling::delivery_number number);
+
+    std::deque<held_delivery> deliveries_; // one without a message is a gap
+    std::size_t gap_count_ = 0;
+    std::size_t bytes_ = 0;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,117 @@
+#pragma once
+
+#include <commands/worker/intake/delivery_sink.hpp>
+#include <commands/worker/work_queue.hpp>
+#include <common/io/wake_up.hpp>
+
+#include <taskwire/client.hpp>
+#include <taskwire/proto/subscription.hpp>
+
+#include <asio/cancellation_signal.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it. Older nodes ignore
+/// it, so the refusal can also come after a reconnect. Returns true if a new try makes sense.
+bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments);
+
+/// While the queue has messages, one of them is on its way to a consumer with credit. When it has
+/// none, that may still be true of its last one, but the next answer comes after that delivery. So
+/// a cancel is safe after two empty answers in a row. *Errors*: throws taskwire::error.
+asio::awaitable<bool> is_empty_for(consumer on, std::string queue);
+
+/// One of the scheduler's consumers. From `subscribe` to `cancel` it keeps a consumer on the
+/// broker, and starts a new one on a new channel after each interruption.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class queue_consumer {
+  public:
+    struct handlers {
+        /// Its deliveries can no longer be acknowledged, and will be delivered again.
+        std::function<void(const error&)> on_taken_back;
+        /// Called for each try while the queue is unavailable.
+        std::function<void(const error&)> on_unavailable;
+        std::function<void()> on_open;
+        std::function<void()> on_cancelling;
+        /// It cannot go on; the error is 404 if the queue was deleted. on_unsubscribed follows.
+        std::function<void(const error&)> on_failed;
+        std::function<void()> on_unsubscribed;
+        /// See the scheduler's functions of these names.
+        std::function<bool()> has_credit;
+        std::function<bool()> awaits_deliveries;
+        /// Set if other queues share the connection, which a consume or a cancel would close if it
+        /// found no leader. See fetcher::prepare_consumer.
+        std::function<asio::awaitable<bool>()> check_leader = {};
+    };
+
+    queue_consumer(const strand& executor, connections& over, work_queue& queue,
+                   scheduling::origin from, const delivery_sink& sink, on_cancel when_cancelled,
+                   handlers report);
+    queue_consumer(const queue_consumer&) = delete;
+    queue_consumer& operator=(const queue_consumer&) = delete;
+    ~queue_consumer() = default;
+
+    /// run() must follow.
+    void subscribe(std::size_t prefetch);
+    /// Registers the consumer ahead of run(), so that the worker's start can wait for that. Safe to
+    /// repeat. A cancelled consumer gives up its channel at once, because the worker may have to
+    /// spare it. *Errors*: throws taskwire::error.
+    asio::awaitable<void> prepare();
+    /// Passes deliveries to the sink until the consumer is cancelled or has failed.
+    asio::awaitable<void> run();
+    /// Deliveries in flight are still passed on. See action::cancel.
+    void cancel(bool awaits_quiet);
+    /// From now on an interruption ends it.
+    void on_draining() { may_recover_ = false; }
+    /// During a drain a cancelled consumer keeps its channel for close(). This lets it close with
+    /// its last delivery instead.
+    void release();
+    /// Closes the channel, after all acknowledgements. Ignores errors.
+    asio::awaitable<void> close();
+
+    std::size_t queue() const { return from_.queue; }
+    bool is_wanted() const { return life_.wants(aim::consume); }
+    bool is_open() const { return life_.is(state::consuming); }
+    bool is_running() const { return is_running_; }
+    /// True if the queue has no ready messages. The answer comes after all earlier deliveries to
+    /// this consumer. *Errors*: throws taskwire::error; if the queue is gone, that ends the
+    /// consumer.
+    asio::awaitable<bool> is_queue_empty() const;
+
+  private:
+    using aim = proto::subscription::aim;
+    using state = proto::subscription::state;
+
+    asio::awaitable<void> open();
+    asio::awaitable<error> read();
+    asio::awaitable<void> recover(error interruption);
+    asio::awaitable<void> open_when_available();
+    asio::awaitable<bool> pause_after(proto::interruption reason);
+    asio::awaitable<void> cancel_when_quiet(std::uint64_t generation);
+    void send_cancel();
+
+    strand strand_;
+    connections& over_;
+    work_queue& queue_;
+    scheduling::origin from_;
+    const delivery_sink& sink_;
+    handlers report_;
+    consumer_options options_;
+    consumer consumer_;
+    proto::subscription life_;
+    wake_up cancelled_;
+    asio::cancellation_signal abort_prepare_;
+    std::uint64_t generation_ = 0; // of consumer_
+    bool has_arguments_ = false;   // the same
+    bool awaits_quiet_ = false;
+    bool may_recover_ = true;
+    bool is_running_ = false;
+};
+
+} // namespace taskwire::tools::worker

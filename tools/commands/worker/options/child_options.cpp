@@ -1,0 +1,71 @@
+#include <commands/worker/options/child_options.hpp>
+
+#include <commands/worker/runners/substitution.hpp>
+#include <common/cli/takes.hpp>
+#include <common/units/size.hpp>
+
+#include <fmt/format.h>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+std::string parse_child_size(const std::string& text, std::uint64_t& out) {
+    constexpr std::uint64_t size_min = std::uint64_t{1} << 20U;
+    const std::string fault = parse_size(text, out);
+    return fault.empty() && out < size_min
+               ? fmt::format("'{}' is less than 1M; give a size with a unit, such as 500M", text)
+               : fault;
+}
+
+} // namespace
+
+option_group child_options(worker_options& out) {
+    return {"Long-lived commands",
+            {{"--stay-open", takes::nothing(out.stays_open),
+              "Keep COMMAND running, and send it tasks as lines",
+              "The worker starts one child for each of --jobs. The child reads `TICKET BODY` from "
+              "stdin, and answers with `task-done TICKET STATUS [MESSAGE]` on stdout. STATUS means "
+              "the same as an exit status. USR2 replaces the children between tasks."},
+             {"--start-timeout", takes::time(out.start_timeout),
+              "How long a child may take to read a request",
+              "--timeout starts only once it has done so. 0 means no limit. If you give a TIME, a "
+              "new child also has that long to start before --timeout counts for its first task. "
+              "Use this behind ssh or docker, which read the request early."},
+             {"--child-max-tasks", takes::number(out.child_task_count_max),
+              "Replace a child after N tasks"},
+             {"--child-max-memory", takes::parsed("SIZE", out.child_size_max, parse_child_size),
+              "Replace a child that uses more than SIZE after a task",
+              "This is the resident memory of the child and its own child processes. Memory that "
+              "they share counts once."}}};
+}
+
+void check_child_options(const command_line& line, const worker_options& options) {
+    if (!options.stays_open) {
+        for (const char* each : {"--start-timeout", "--child-max-tasks", "--child-max-memory"})
+            if (line.typed.contains(each))
+                throw usage_error(fmt::format("{} needs --stay-open", each));
+        if (options.writes_json && options.runs_commands())
+            throw usage_error("--jsonl is for a worker without a COMMAND, or with --stay-open; see "
+                              "also --log-format");
+        return;
+    }
+    if (options.command.empty())
+        throw usage_error("--stay-open needs a COMMAND or --shell");
+    if (options.batch_size)
+        throw usage_error("--batch cannot be combined with --stay-open, which sends one task at a "
+                          "time; use --prefetch for more throughput");
+    if (options.final_newline)
+        throw usage_error("--final-newline cannot be combined with --stay-open, whose requests "
+                          "already end in a newline");
+    if (const auto found = find_task_placeholder(options.command, options.body_placeholder))
+        throw usage_error(fmt::format("{0} cannot be used with --stay-open: the child reads its "
+                                      "tasks from stdin. If {0} is meant for COMMAND, add -I ''",
+                                      *found));
+    if (line.given.contains("--prefetch") && options.prefetch_count < options.jobs)
+        throw usage_error(fmt::format("--prefetch includes the running tasks, so it must be at "
+                                      "least --jobs ({})",
+                                      options.jobs));
+}
+
+} // namespace taskwire::tools::worker

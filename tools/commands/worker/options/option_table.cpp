@@ -1,0 +1,260 @@
+#include <commands/worker/options/option_table.hpp>
+
+#include <commands/worker/options/child_options.hpp>
+#include <commands/worker/options/help_text.hpp>
+#include <commands/worker/options/result_options.hpp>
+#include <common/cli/takes.hpp>
+#include <common/units/duration.hpp>
+#include <common/units/size.hpp>
+#include <queues/broker/retry_delays.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include <sched.h>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+std::string parse_pause_check(const std::string& text, std::chrono::milliseconds& out) {
+    out = std::chrono::years{100};
+    return text == "never" ? "" : parse_positive_duration(text, out);
+}
+
+constexpr std::uint64_t lost_run_count_limit = 20; // beyond that RabbitMQ 4 drops the task
+
+/// The processors that this process may use; a scheduler may allow fewer than there are.
+std::size_t processor_count() {
+    cpu_set_t allowed;
+    CPU_ZERO(&allowed);
+    if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0)
+        return 1;
+    return std::max<std::size_t>(1, static_cast<std::size_t>(CPU_COUNT(&allowed)));
+}
+
+std::string parse_jobs(const std::string& text, std::size_t& out) {
+    if (text == "auto") {
+        out = processor_count();
+        return {};
+    }
+    return parse_number(text, {1, job_count_max}, out);
+}
+
+/// `10%`, or the number alone.
+std::string parse_percent(std::string_view text, unsigned& out) {
+    std::uint64_t value = 0;
+    text.remove_suffix(text.ends_with('%') ? 1 : 0);
+    std::string fault = parse_number(text, {0, 100}, value);
+    out = static_cast<unsigned>(value);
+    return fault;
+}
+
+option_value takes_statuses(scheduling::exit_statuses& out) {
+    std::vector<std::size_t> usual;
+    for (std::size_t each = 0; each < out.size(); ++each)
+        if (out[each])
+            usual.push_back(each);
+    return takes::parsed("LIST", out, parse_exit_statuses, fmt::format("{}", fmt::join(usual, ",")),
+                         {"none"});
+}
+
+option_group task_options(worker_options& out, raw_options& raw) {
+    return {
+        "Tasks",
+        {{"-j,--jobs", takes::parsed("N", out.jobs, parse_jobs, std::to_string(out.jobs), {"auto"}),
+          "Run up to N commands at once", "auto runs one for each CPU."},
+         {"--shell", takes::text("LINE", raw.shell_line),
+          "Run LINE with the shell instead of a COMMAND"},
+         {"--require-command", takes::nothing(raw.requires_command),
+          "Refuse to start without COMMAND or --shell",
+          "This guards against printing and acknowledging tasks by mistake."},
+         {"-I,--replace", takes::text_or_empty("STRING", out.body_placeholder),
+          "Placeholder for the body in ARGs", "'' turns all placeholders off."},
+         {"--final-newline", takes::nothing(out.final_newline),
+          "Append a newline if the body lacks one", "`while read` needs it."},
+         {"--pass-url", takes::nothing(raw.passes_url),
+          "Give the command the broker's URL in $AMQP_URL",
+          "By default the command inherits neither $AMQP_URL nor $TASKWIRE_*."},
+         {"--timeout", takes::parsed("TIME", out.timeout, parse_duration),
+          "Fail a task that runs longer (default: no limit)",
+          "The command is terminated, and the task is retried. 0 means no limit."},
+         {"--kill-after", takes::time(out.kill_after),
+          "Time between TERM and KILL when a command is terminated",
+          "With --stay-open, it is also how long a child may take to exit, and how long the "
+          "processes that it leaves behind may take to finish."},
+         {"--ack-deadline", takes::time(out.ack_deadline), "The broker's consumer_timeout",
+          "Set it if your broker uses another value. RabbitMQ 4.3 needs it only for some tasks "
+          "of a worker with several queues, --batch or a shared limit."},
+         {"--lease", takes::time(out.lease_time),
+          "Lease time for tasks that outlast --ack-deadline",
+          "Such a task is held in a queue of its own. If its worker dies, the task is redelivered "
+          "after this time."},
+         {"--stop-codes", takes_statuses(out.stop_codes),
+          "Exit statuses that complete the task and stop the worker",
+          "LIST is like 1,3,70-79, or none. A batch of several tasks is returned to the queue "
+          "instead of being completed."},
+         {"-0,--null", takes::nothing(out.null_terminated),
+          "End each body with NUL instead of a newline",
+          "This applies without a command, with --batch, and with --stay-open."},
+         {"--jsonl", takes::nothing(out.writes_json), "Pass each task as a line of JSON",
+          "This applies without a command, and with --stay-open. taskwire producer --jsonl reads "
+          "this format."},
+         {"--prefetch", takes::number(out.prefetch_count, {1, 65'535}),
+          "Hold up to N tasks in all, running or waiting",
+          "This applies without a command, and with --stay-open, where the default is --jobs. A "
+          "larger value is faster for short tasks, but other workers cannot take the tasks that "
+          "wait."}}};
+}
+
+option_group retry_options(worker_options& out, raw_options& raw) {
+    scheduling::retry_policy& rules = out.retries;
+    return {"Failed tasks",
+            {{"--retry",
+              takes::parsed("TIMES", rules.delays, parse_retry_delays,
+                            spell_retry_delays(rules.delays), {"none"}),
+              "Delays between attempts",
+              "A task is retried once after each delay. A * after the last delay repeats it, as in "
+              "1m,1h*. none disables retries."},
+             {"--max-attempts", takes::number(rules.attempt_count_max),
+              "Give up on a task after N attempts", "This applies regardless of --retry."},
+             {"--jitter",
+              takes::parsed("PERCENT", rules.jitter_percent, parse_percent,
+                            fmt::format("{}%", rules.jitter_percent)),
+              "Shorten retry delays by up to PERCENT",
+              "This keeps failed tasks from all returning at once."},
+             {"--fail-codes", takes_statuses(rules.final_statuses),
+              "Exit statuses that fail a task without a retry", "LIST is like 1,3,70-79, or none."},
+             {"--max-crashes", takes::number(rules.lost_run_count_max, {1, lost_run_count_limit}),
+              "Fail a task after N workers have died while running it"},
+             {"--breaker", takes::number(out.failure_count_max, {0}),
+              "Open the circuit breaker after N consecutive failures",
+              "The worker then tries one task at a time, with pauses, until one succeeds. 0 "
+              "disables the breaker. If this option or --failed-queue drop is given, every failure "
+              "counts. Otherwise a failure counts only if it is a first attempt, will be retried, "
+              "and has a status other than 75."},
+             {"--failed-queue", takes::text("NAME", raw.failed_queue),
+              "Queue for tasks that fail permanently (default: QUEUE.failed)",
+              "drop discards such tasks. stop leaves the task in QUEUE and stops the worker."}}};
+}
+
+option_group outage_options(worker_options& out) {
+    return {
+        "Outages",
+        {{"--on-lost", takes::either("WHAT", out.kills_on_lost, {{"kill", true}, {"keep", false}}),
+          "What happens to running commands when the connection is lost",
+          "keep lets them finish and acknowledges their tasks on redelivery, which requires a "
+          "message id. kill terminates them."},
+         {"--on-cancel",
+          takes::either("WHAT", out.when_cancelled,
+                        {{"retry", on_cancel::consume_again}, {"stop", on_cancel::end}}),
+          "What to do when the broker cancels the consumer", "WHAT is retry or stop."}}};
+}
+
+option_group ending_options(worker_options& out, raw_options& raw) {
+    return {
+        "When to exit",
+        {{"--exit-when-empty", takes::nothing(out.exit_when_empty), "Exit when no task is left",
+          "The worker also waits for delayed tasks and pending retries."},
+         {"--exit-when-idle", takes::time(out.exit_when_idle), "Exit after TIME without a task",
+          "The worker does not wait for delayed tasks or pending retries."},
+         {"--max-tasks", takes::number(out.task_count_max), "Exit after N tasks"},
+         {"--once", takes::nothing(raw.once), "Exit after one task"},
+         {"--max-time", takes::time(out.time_max), "Shut down gracefully after TIME"},
+         {"--drain-timeout", takes::time(out.drain_timeout), "Time limit for a graceful shutdown",
+          "Commands that are still running then are terminated, and their tasks are returned to "
+          "the queue."}}};
+}
+
+option_group operation_options(worker_options& out) {
+    using enum output_mode;
+    return {
+        "Monitoring",
+        {{"--output",
+          takes::one_of("HOW", out.printing,
+                        {{"auto", automatic},
+                         {"raw", raw},
+                         {"tag", tag},
+                         {"group", group},
+                         {"discard", discard}}),
+          "How to print the output of commands",
+          "raw prints it as it is. tag prefixes each line with the end of the task id. group "
+          "prints it when the task ends. discard prints nothing. auto is tag on a terminal if "
+          "--jobs is above 1, and otherwise raw."},
+         {"--group-max",
+          takes::parsed("SIZE", out.group_size_max, parse_size, spell_size(out.group_size_max)),
+          "With --output group, print larger output in parts"},
+         {"--log-format", takes::either("FORM", out.logs_json, {{"text", false}, {"json", true}}),
+          "Format of the log on stderr", "FORM is text, or json for one object per line."},
+         {"--health", takes::parsed("ADDRESS", out.health_address, health::parse_address),
+          "Serve /live, /ready and /metrics over HTTP",
+          "ADDRESS is a port on 127.0.0.1, HOST:PORT, or the path of a Unix socket."},
+         {"--stall-after", takes::time(out.stall_time),
+          "Fail /ready if a slot is idle for TIME although tasks are ready",
+          "0 disables this check."},
+         {"--share-stderr", takes::nothing(out.shares_stderr),
+          "Show each running task's last line of stderr in taskwire top",
+          "Anyone who may publish to the broker's vhost can then read that line."},
+         {"--no-cancel", takes::nothing(out.refuses_cancel),
+          "Do not let taskwire cancel end this worker's tasks",
+          "By default, anyone who may publish to the broker's vhost can end a running command."},
+         {"--no-roll-call", takes::nothing(out.skips_roll_call), "Do not answer taskwire status",
+          "This saves a queue, a channel and an idle connection. A pause then takes up to 5s to "
+          "reach this worker."},
+         {"--pause-check",
+          takes::parsed("TIME", out.pause_check_interval, parse_pause_check,
+                        spell_duration(pause_check_default), {"never"}),
+          "How often to check for a pause without a roll call",
+          "The broker logs each check as an error. With never, the worker checks only when it "
+          "connects, and while it is paused."}}};
+}
+
+/// `70-79`, or one alone.
+std::string parse_status_range(std::string_view text, scheduling::exit_statuses& out) {
+    const std::size_t dash = std::min(text.find('-'), text.size());
+    std::uint64_t first = 0;
+    std::string fault = parse_number(text.substr(0, dash), {0, 255}, first);
+    std::uint64_t last = first;
+    if (fault.empty() && dash != text.size())
+        fault = parse_number(text.substr(dash + 1), {first, 255}, last);
+    for (std::uint64_t each = first; fault.empty() && each <= last; ++each)
+        out.set(each);
+    return fault;
+}
+
+} // namespace
+
+std::string parse_exit_statuses(const std::string& text, scheduling::exit_statuses& out) {
+    scheduling::exit_statuses found;
+    std::string_view rest = text;
+    while (text != "none") {
+        const std::size_t comma = std::min(rest.find(','), rest.size());
+        if (!parse_status_range(rest.substr(0, comma), found).empty()) {
+            return fmt::format("'{}' is not a list of exit statuses such as 1,3,70-79, nor none",
+                               text);
+        }
+        if (comma == rest.size())
+            break;
+        rest.remove_prefix(comma + 1);
+    }
+    out = found;
+    return {};
+}
+
+command_table table_of(worker_options& out, raw_options& raw) {
+    command_table table{.name = "worker",
+                        .help = help_text(),
+                        .groups = {task_options(out, raw), result_options(out), child_options(out),
+                                   scheduling_options(out, raw.scheduling), retry_options(out, raw),
+                                   outage_options(out), ending_options(out, raw),
+                                   operation_options(out)},
+                        .section = "worker",
+                        .operands = "a QUEUE or COMMAND",
+                        .ends_with_command = true};
+    add_shared_options(table, out.shared, {.reconnect = reconnect_choice{}, .creates_queue = true});
+    return table;
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,181 @@
+#include <commands/worker/options/result_options.hpp>
+
+#include <commands/worker/runners/task_fields.hpp>
+#include <common/cli/takes.hpp>
+#include <common/units/size.hpp>
+#include <queues/broker/work_queue_name.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// The LINE of `sh -c LINE`, also behind a wrapper such as `env`; "" if there is none.
+std::string shell_line_in(const std::vector<std::string>& command) {
+    static constexpr std::array<std::string_view, 6> shells{"sh",   "ash", "bash",
+                                                            "dash", "ksh", "zsh"};
+    const auto shell = std::ranges::find_if(command, [](std::string_view word) {
+        return std::ranges::count(shells, word.substr(word.rfind('/') + 1)) > 0;
+    });
+    const auto option = std::find_if(shell, command.end(), [](std::string_view word) {
+        return word.starts_with('-') && !word.starts_with("--") &&
+               word.find('c') != std::string_view::npos;
+    });
+    const auto line = std::find_if(option, command.end(),
+                                   [](std::string_view word) { return !word.starts_with('-'); });
+    return line == command.end() ? "" : *line;
+}
+
+void check_fields(const worker_options& options) {
+    if (options.runner() == runner_kind::stay_open)
+        throw usage_error(
+            "--fields cannot be combined with --stay-open, whose child reads each body itself");
+    for (const std::string& each : options.command)
+        if (each.starts_with("{.") && each.find('}') == std::string::npos)
+            throw usage_error(fmt::format(
+                "'{}' lacks its closing brace; put a name with spaces in quotes", each));
+    const std::vector<std::string> names = find_field_placeholders(shell_line_in(options.command));
+    if (!names.empty()) {
+        throw usage_error(
+            fmt::format(R"({{.{}}} cannot be part of a shell line, because a field could inject )"
+                        R"(code; write "${}" instead)",
+                        names.front(), field_variable(names.front())));
+    }
+}
+
+/// It is only a warning, because such arguments may be meant literally.
+void warn_of_unread_fields(worker_options& options) {
+    const auto names_field = [](const std::string& argument) {
+        return !find_field_placeholders(argument).empty() ||
+               !find_required_variables(argument).empty();
+    };
+    if (std::ranges::any_of(options.command, names_field))
+        options.shared.warnings.emplace_back(
+            "the command seems to use fields of the body, which need --fields before COMMAND");
+}
+
+std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
+    std::string fault = parse_positive_duration(text, out.unavailable);
+    out.full = out.unavailable;
+    return fault;
+}
+
+/// `${#}` belongs to the shell, and `{{.}}` to a Go template.
+bool has_placeholder(std::string_view argument, std::string_view placeholder) {
+    for (std::size_t at = argument.find(placeholder); at != std::string_view::npos;
+         at = argument.find(placeholder, at + 1))
+        if (at == 0 || (argument[at - 1] != '$' && argument[at - 1] != '{'))
+            return true;
+    return false;
+}
+
+void warn_of_parallel_placeholders(worker_options& options) {
+    static constexpr std::pair<std::string_view, std::string_view> equivalents[] = {
+        {"{.}", R"("${1%.*}" in sh -c 'LINE' sh {})"},
+        {"{/}", R"("${1##*/}" in sh -c 'LINE' sh {})"},
+        {"{//}", R"-("$(dirname "$1")" in sh -c 'LINE' sh {})-"},
+        {"{/.}", R"-("$(basename "${1%.*}")" in sh -c 'LINE' sh {})-"},
+        {"{#}", "{id}, or $TASK_ID in a shell line"},
+        {"{%}", "{slot}, or $TASK_SLOT in a shell line"}};
+    for (const auto& [theirs, ours] : equivalents) {
+        const auto uses_it = [placeholder = theirs](const std::string& argument) {
+            return has_placeholder(argument, placeholder);
+        };
+        if (theirs != options.body_placeholder && std::ranges::any_of(options.command, uses_it))
+            options.shared.warnings.push_back(fmt::format(
+                "GNU parallel's {} is not replaced, so every task gets it as it is; use {}", theirs,
+                ours));
+    }
+}
+
+/// A misplaced --then or --reply would go unnoticed, because the tasks still succeed.
+void warn_of_misplaced_option(worker_options& options, std::string_view name) {
+    const auto is_option = [name](std::string_view argument) {
+        return argument.substr(0, argument.find('=')) == name;
+    };
+    if (std::ranges::any_of(options.command, is_option))
+        options.shared.warnings.push_back(fmt::format(
+            "{} is passed to the command; if it is meant for the worker, put it before COMMAND",
+            name));
+}
+
+} // namespace
+
+option_group result_options(worker_options& out) {
+    using enum chain_format;
+    return {
+        "Fields and results",
+        {{"--fields", takes::nothing(out.reads_fields),
+          "Read the body as a JSON object, for {.name} in ARGs",
+          "{.a.b} is a nested field, and {.a[0]} an element of an array. Each field is also in "
+          "$TASK_FIELD_NAME. A task that lacks a "
+          "field fails without a retry."},
+         {"--reply", takes::nothing(out.replies), "Send a task's stdout to its reply_to queue",
+          "taskwire producer --wait needs this. A task replies once it has succeeded or failed "
+          "permanently. Any producer "
+          "can then make the worker write to any queue."},
+         {"--reply-timeout",
+          takes::parsed("TIME", out.reply_timeout, parse_reply_timeout,
+                        spell_duration(out.reply_timeout.unavailable)),
+          "How long tasks wait for an unavailable reply queue",
+          "They keep their slots meanwhile, and then go to the failed queue. TIME also applies to "
+          "a full reply queue, for which the default is 1m."},
+         {"--then", takes::text("QUEUE", out.next_queue),
+          "Publish each line of stdout as a task to QUEUE",
+          "This happens only if the command succeeds, and before its task is acknowledged."},
+         {"--then-format",
+          takes::one_of("HOW", out.next_format,
+                        {{"lines", lines}, {"null", null}, {"whole", whole}, {"jsonl", jsonl}}),
+          "How --then splits stdout into tasks",
+          "HOW is lines, null, whole or jsonl, like the producer's options of those names."},
+         {"--max-output",
+          takes::parsed("SIZE", out.output_size_max, parse_size, spell_size(out.output_size_max)),
+          "Fail a task that prints more for --reply or --then"}}};
+}
+
+std::string injection_warning(const worker_options& options) {
+    const std::string& placeholder = options.body_placeholder;
+    if (placeholder.empty() ||
+        shell_line_in(options.command).find(placeholder) == std::string::npos)
+        return {};
+    return fmt::format(R"('{0}' is part of a shell line, so a task can inject code there; )"
+                       R"(write sh -c 'LINE' sh {0} and use "$1")",
+                       placeholder);
+}
+
+void check_result_options(const command_line& line, worker_options& options) {
+    if (!options.reads_fields && options.runner() != runner_kind::stay_open)
+        warn_of_unread_fields(options);
+    if (!options.body_placeholder.empty() || !line.given.contains("--replace"))
+        warn_of_parallel_placeholders(options);
+    const bool chains = !options.next_queue.empty();
+    if (!chains)
+        warn_of_misplaced_option(options, "--then");
+    if (!options.replies)
+        warn_of_misplaced_option(options, "--reply");
+    if (!chains && line.typed.contains("--then-format"))
+        throw usage_error("--then-format needs --then");
+    if (!chains && !options.replies && line.typed.contains("--max-output"))
+        throw usage_error("--max-output needs --reply or --then");
+    if (!chains && !options.replies && !options.reads_fields)
+        return;
+    const char* const name = chains ? "--then" : options.replies ? "--reply" : "--fields";
+    if (!options.runs_commands())
+        throw usage_error(fmt::format("{} needs a COMMAND or --shell{}", name,
+                                      chains ? "; see also taskwire move" : ""));
+    if (options.batch_size)
+        throw usage_error(
+            fmt::format("{} works on single tasks, so it cannot be combined with --batch", name));
+    if (chains && !options.shared.must_exist)
+        check_work_queue_name(options.next_queue);
+    if (options.reads_fields)
+        check_fields(options);
+}
+
+} // namespace taskwire::tools::worker

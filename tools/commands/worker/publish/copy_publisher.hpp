@@ -1,0 +1,84 @@
+#pragma once
+
+#include <commands/worker/scheduler/outbox.hpp>
+#include <common/console/reporter.hpp>
+#include <common/task_format/task_copy.hpp>
+#include <queues/broker/advice.hpp>
+#include <queues/broker/control_channel.hpp>
+#include <queues/broker/high_priority_rungs.hpp>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+/// The queues of a worker that take copies of its tasks.
+struct copy_queues {
+    std::string work; // its rungs are named after it
+    std::string failed;
+    bool may_create = true;
+};
+
+/// Publishes the outbox's copies for one work queue. It declares a missing destination, and logs
+/// what stands in the way. The outbox decides when to try again.
+/// *Lifetimes*: it must outlive its coroutines. The control channel and the reporter are borrowed.
+/// *Thread safety*: none; everything on the strand.
+class copy_publisher {
+  public:
+    struct handlers {
+        /// No copy can be kept: the user may not publish, or a task does not fit into a frame.
+        std::function<void(const advice&)> on_refused;
+        /// A rung has confirmed a copy, which stays there for `at_least` so long.
+        std::function<void(const std::string& rung, std::chrono::milliseconds at_least)> on_waiting;
+        /// A rung that was there has been deleted.
+        std::function<void(const std::string& rung)> on_missing_rung;
+    };
+
+    copy_publisher(control_channel& by, copy_queues queues, reporter& say, handlers tell);
+    copy_publisher(const copy_publisher&) = delete;
+    copy_publisher& operator=(const copy_publisher&) = delete;
+    ~copy_publisher() = default;
+
+    /// One try. `id` is for a task whose sender gave it none.
+    asio::awaitable<scheduling::publish_result>
+    publish(scheduling::outgoing message, std::shared_ptr<const delivery> task, std::string id);
+
+  private:
+    using place = scheduling::destination;
+
+    /// The scheduler names a rung by its time; which of the two it is depends on the task.
+    struct target : scheduling::outgoing {
+        retry_priority priority = retry_priority::normal;
+    };
+
+    task_copy copy_of(const scheduling::outgoing& message, const delivery& task,
+                      const std::string& id) const;
+    std::string queue_of(const target& where) const;
+    asio::awaitable<bool> declare_once(target where);
+    asio::awaitable<std::string> declare_rung(std::chrono::milliseconds time);
+    scheduling::publish_result judge(const target& where, const publish_outcome& outcome);
+    scheduling::publish_result judge_return(const target& where);
+    scheduling::publish_result judge_oversized(const target& where);
+    advice_context context(const std::string& queue) const;
+    scheduling::publish_result refuse(const advice& what);
+    void tell(const target& where, const std::string& problem);
+
+    control_channel& by_;
+    copy_queues queues_;
+    reporter& say_;
+    handlers tell_;
+    high_priority_rungs high_priority_;
+    async_mutex declaring_;                 // the failed queue
+    std::set<std::string> declared_;        // queues, as far as we know
+    std::map<std::string, advice> refused_; // rungs, and why; an administrator may do it
+    std::string told_;                      // the last problem, reported once
+    bool has_told_of_rungs_ = false;        // that are missing
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,52 @@
+#pragma once
+
+#include <commands/worker/scheduler/leases.hpp>
+#include <common/console/reporter.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_copy.hpp>
+#include <queues/broker/control_channel.hpp>
+
+#include <taskwire/message.hpp>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Executes the steps of leases, which keep the copies of long tasks in queues of their own.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class lease_client {
+  public:
+    /// `time`: until a copy goes back to `queue`.
+    lease_client(control_channel& by, uuid_source& ids, std::string queue,
+                 std::chrono::milliseconds time, reporter& say)
+        : by_(by), ids_(ids), queue_(std::move(queue)), time_(time), say_(say) {}
+
+    /// `task` and `id` are what it is about.
+    asio::awaitable<scheduling::lease_answer>
+    execute(scheduling::action::lease step, std::shared_ptr<const delivery> task, std::string id);
+    /// Deletes the queue of a lease with what is in it. Returns nothing if that is done.
+    asio::awaitable<std::optional<error>> remove(std::string queue);
+    /// The lease queues that it has declared and not deleted, up to the newest few hundred.
+    const std::vector<std::string>& queues() const { return declared_; }
+
+  private:
+    asio::awaitable<void> declare(scheduling::lease_answer& answer);
+    asio::awaitable<bool> publish(const scheduling::action::lease& step, const delivery& task,
+                                  const std::string& id);
+    asio::awaitable<std::optional<std::uint64_t>>
+    take_oldest(const scheduling::action::lease& step);
+    void tell(const std::string& queue, const std::string& problem);
+
+    control_channel& by_;
+    uuid_source& ids_;
+    std::string queue_;
+    std::chrono::milliseconds time_;
+    reporter& say_;
+    std::vector<std::string> declared_;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,86 @@
+#include <commands/worker/run.hpp>
+
+#include <commands/worker/options/command_check.hpp>
+#include <commands/worker/options/options.hpp>
+#include <commands/worker/options/result_options.hpp>
+#include <commands/worker/report/event_json.hpp>
+#include <commands/worker/worker.hpp>
+#include <common/cli/console.hpp>
+#include <common/cli/usage_error.hpp>
+#include <common/io/descriptor.hpp>
+#include <common/process/descendants.hpp>
+#include <common/process/environment.hpp>
+
+#include <fmt/format.h>
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <filesystem>
+#include <memory>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// After `-q failed mails ls` a worker would take the tasks of a queue "failed", or create it.
+void refuse_late_subcommand(const std::string& queue, const std::vector<std::string>& arguments) {
+    const auto word = std::find(arguments.begin(), arguments.end(), queue);
+    const bool is_subcommand = queue == "failed" || queue == "topology";
+    const bool is_operand =
+        word != arguments.end() && (word == arguments.begin() || word[-1] != "--queue");
+    if (is_subcommand && is_operand && std::find(arguments.begin(), word, "--") == word) {
+        throw usage_error(fmt::format("'{0}' is a subcommand: use taskwire {0} QUEUE …; for a "
+                                      "queue of that name, put -- before it",
+                                      queue));
+    }
+}
+
+std::string remedy_for_command(const worker_options& options) {
+    const std::string& program = options.command.front();
+    std::error_code missing;
+    if (program.find('/') != std::string::npos &&
+        std::filesystem::is_regular_file(program, missing))
+        return "check that the file is executable (chmod +x), and its #! line";
+    if (program.find('{') != std::string::npos)
+        return "placeholders are replaced only in the arguments of COMMAND";
+    if (program.find(' ') != std::string::npos)
+        return "to run a command line, put --shell before it";
+    return fmt::format("it was taken as the COMMAND for queue '{}'; check both arguments",
+                       options.queues.front().name);
+}
+
+/// Prints an error if not. A mistyped command line must not create queues.
+bool can_execute_command(const worker_options& options, reporter& log) {
+    const std::string reason = check_executable(options.command, child_environment(environ, {}));
+    if (!reason.empty()) {
+        log.error(fmt::format("'{}': cannot execute: {}", options.command.front(), reason),
+                  remedy_for_command(options));
+    }
+    return reason.empty();
+}
+
+} // namespace
+
+int run(const invocation& call) {
+    worker_options options;
+    if (const auto text = parse_worker_options(call.arguments, options)) {
+        std::fputs(text->c_str(), stdout);
+        return to_int(exit_code::ok);
+    }
+    refuse_late_subcommand(options.queues.front().name, call.arguments);
+    if (options.runner() == runner_kind::print && was_closed(STDOUT_FILENO))
+        throw usage_error("stdout is closed; without a COMMAND the bodies would be lost");
+    const connect_options to = resolve(options.shared, call.tool);
+    console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    if (const std::string warning = injection_warning(options); !warning.empty())
+        out.says.important_warning(warning);
+    if (options.runs_commands() && !can_execute_command(options, out.says))
+        return to_int(exit_code::configuration);
+    worker work(out.io, options, to, out.says,
+                std::make_shared<descendants>(out.io.get_executor()));
+    return work.run();
+}
+
+} // namespace taskwire::tools::worker

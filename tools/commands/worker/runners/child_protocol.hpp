@@ -1,0 +1,48 @@
+#pragma once
+
+#include <commands/worker/options/options.hpp>
+#include <commands/worker/scheduler/child_supervisor.hpp>
+#include <commands/worker/scheduler/run_result.hpp>
+#include <common/process/answer_scanner.hpp>
+#include <common/process/child.hpp>
+#include <common/process/session_probe.hpp>
+
+#include <taskwire/message.hpp>
+
+#include <optional>
+#include <random>
+#include <string>
+#include <string_view>
+
+/// The requests of --stay-open, and what a child's answer or its end means for a task.
+/// docs/handlers.md specifies the protocol, which never changes.
+namespace taskwire::tools::worker {
+
+/// A random word of lower-case letters and digits.
+std::string make_ticket(std::mt19937_64& random);
+
+/// Returns nothing if the task can be sent as a request.
+std::optional<scheduling::run_result> check_fitness(const delivery& task,
+                                                    const worker_options& options);
+
+/// With its terminator.
+void append_request(std::string& out, const delivery& task, std::string_view ticket,
+                    std::string_view queue, const worker_options& options);
+
+/// `run` has the wall time and the stderr of the run.
+scheduling::run_result judge_answer(const child_answer& answer, child_result run,
+                                    const worker_options& options);
+
+/// For a child that has read its request. `end` has the wall time and the stderr of the run;
+/// `malformed` is what followed the ticket in such an answer.
+scheduling::run_result judge_fault(scheduling::child_fault fault, child_result end,
+                                   std::string_view malformed, const worker_options& options);
+
+/// Why a child has ended before it read a request.
+std::string explain_failed_start(scheduling::child_fault fault, const child_result& end,
+                                 const worker_options& options);
+
+/// The probable mistake of a child that waits for input without having answered, and its remedy.
+std::string diagnose(const pipe_reader& reader);
+
+} // namespace taskwire::tools::worker

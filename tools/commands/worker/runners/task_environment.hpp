@@ -1,0 +1,32 @@
+#pragma once
+
+#include <commands/worker/task.hpp>
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// `prefix`, then `text` in upper case, with _ for all but letters and digits.
+std::string variable_name(std::string_view prefix, std::string_view text);
+
+/// The child's variables about its task, as NAME=value: TASK_ID (see file_name_of), TASK_ATTEMPT
+/// and so on, and TASK_H_<HEADER> for headers with a scalar value (name in upper case, with _ for
+/// all but letters and digits). Absent properties have no variable. Values with NUL and headers
+/// over 32 KiB are only in the metadata, because exec could not pass them.
+/// That name can stand for several headers, and then belongs to the first. So each header whose
+/// name collides, or is not ASCII, also has TASK_H_0x<the name's bytes in hex>. `warn` is called
+/// with a message about the first collision.
+/// TRACEPARENT and TRACESTATE are set from the task's headers of those names, if they are valid.
+/// *Units*: TASK_TIMEOUT in seconds, with a fraction if it needs one; TASK_TIMESTAMP since 1970.
+std::vector<std::string> task_environment(const task_info& task,
+                                          const std::function<void(std::string_view)>& warn = {});
+
+/// Those of a long-lived child, which has no task yet. `queue` is "" if there are several, and
+/// `timeout` is 0 if there is none.
+std::vector<std::string> slot_environment(std::uint64_t slot, std::string_view queue,
+                                          std::chrono::milliseconds timeout);
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,239 @@
+#include <commands/worker/runners/task_fields.hpp>
+
+#include <commands/worker/runners/task_environment.hpp>
+#include <common/encoding/text.hpp>
+#include <common/input/json_object.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <span>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::string_view field_prefix = "TASK_FIELD_";
+/// The kernel refuses an argument or a variable of 128 KiB.
+constexpr std::size_t field_size_max = 100 * std::size_t{1024};
+constexpr std::size_t shown_field_name_size = 60;
+
+std::string_view text_of(const json_member& member) {
+    return member.is_string() ? member.text : member.source;
+}
+
+/// Of several with that name the last counts, as in jq and Python.
+const json_member* find_last(const json_object& object, std::string_view name) {
+    const auto found = std::find_if(object.members.rbegin(), object.members.rend(),
+                                    [name](const json_member& each) { return each.name == name; });
+    return found == object.members.rend() || found->source == "null" ? nullptr : &*found;
+}
+
+/// A name can be in quotes, as in jq.
+const json_member* find_named(const json_object& object, std::string_view name) {
+    const json_member* const literal = find_last(object, name);
+    const bool is_quoted = name.size() > 1 && name.starts_with('"') && name.ends_with('"');
+    return literal == nullptr && is_quoted ? find_last(object, name.substr(1, name.size() - 2))
+                                           : literal;
+}
+
+/// `[0].a` and `.0.a` both give `0.a`.
+std::string without_first_separator(std::string_view path) {
+    std::string rest(path.substr(1));
+    if (const std::size_t end = rest.find(']'); path.starts_with('[') && end != std::string::npos)
+        rest.erase(end, 1);
+    return rest;
+}
+
+/// A name can contain dots and brackets itself, as the columns of a spreadsheet do.
+// NOLINTNEXTLINE(misc-no-recursion): once for each step of a path in the command line
+std::optional<std::string> find_path(const json_object& object, std::string_view path) {
+    if (const json_member* const whole = find_named(object, path))
+        return std::string(text_of(*whole));
+    for (std::size_t end = path.find_first_of(".["); end != std::string_view::npos;
+         end = path.find_first_of(".[", end + 1)) {
+        const json_member* const outer = find_named(object, path.substr(0, end));
+        json_object inner;
+        if (outer != nullptr && !split_container(outer->source, inner))
+            if (auto found = find_path(inner, without_first_separator(path.substr(end))))
+                return found;
+    }
+    return path.starts_with('[') ? find_path(object, without_first_separator(path)) : std::nullopt;
+}
+
+std::string describe_missing(const json_object& object, std::string_view name) {
+    const auto similar = std::ranges::find_if(object.members, [name](const json_member& each) {
+        return each.name != name && field_variable(each.name) == field_variable(name);
+    });
+    return fmt::format(
+        "field '{}' is missing or null{}", name,
+        similar == object.members.end() ? "" : fmt::format("; did you mean '{}'?", similar->name));
+}
+
+/// Why no process can get this text; "" if one can.
+std::string check_value(std::string_view name, std::string_view text) {
+    const char* const problem = text.find('\0') != std::string_view::npos ? "contains NUL"
+                                : text.size() > field_size_max            ? "is larger than 100 KiB"
+                                                                          : nullptr;
+    return problem == nullptr ? ""
+                              : fmt::format("field '{}' {}, so the command must read it from stdin",
+                                            name.substr(0, shown_field_name_size), problem);
+}
+
+/// Each name in `text` that starts with the prefix of fields, as a view into `text`.
+std::vector<std::string_view> find_variables(std::string_view text) {
+    constexpr std::string_view letters =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
+    std::vector<std::string_view> result;
+    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
+         at = text.find(field_prefix, at + 1))
+        result.push_back(text.substr(at, text.find_first_not_of(letters, at) - at));
+    return result;
+}
+
+struct field_value {
+    std::string path;
+    std::string text;
+    bool is_null = false;
+    std::string fault = {}; // why there is no variable
+};
+using field_values = std::map<std::string, field_value, std::less<>>; // by variable
+
+void add_field(const std::string& variable, const std::string& path, const json_member& member,
+               field_values& out) {
+    const auto [found, is_new] = out.try_emplace(variable);
+    field_value& value = found->second;
+    if (!is_new && value.path != path) {
+        value.fault = fmt::format("fields '{}' and '{}' have the same variable; use {{.name}}",
+                                  value.path.substr(0, shown_field_name_size),
+                                  path.substr(0, shown_field_name_size));
+    } else if (value.fault.empty()) {
+        value = {path, std::string(text_of(member).substr(0, field_size_max)),
+                 member.source == "null", check_value(path, text_of(member))};
+    }
+}
+
+/// Adds the fields, at any depth, that have this variable. `parent` is the path that leads to
+/// `object`.
+// NOLINTNEXTLINE(misc-no-recursion): at most once for each underscore in the command line
+void add_nested_fields(std::string_view variable, const json_object& object,
+                       const std::string& parent, field_values& out) {
+    for (const json_member& each : object.members) {
+        const std::string path = parent + std::string(each.name);
+        const std::string own = field_variable(path);
+        json_object inner;
+        if (own == variable)
+            add_field(own, path, each, out);
+        else if (variable.starts_with(own + "_") && !split_container(each.source, inner))
+            add_nested_fields(variable, inner, path + ".", out);
+    }
+}
+
+/// A nested field gets a variable only on demand, because a body can have any number of them.
+field_values map_to_variables(const json_object& object, const std::vector<std::string>& command) {
+    field_values result;
+    for (const json_member& each : object.members)
+        add_field(variable_name(field_prefix, each.name), std::string(each.name), each, result);
+    for (const std::string& argument : command)
+        for (const std::string_view variable : find_variables(argument))
+            if (!result.contains(variable))
+                add_nested_fields(variable, object, "", result);
+    std::erase_if(
+        result, [](const auto& each) { return each.second.fault.empty() && each.second.is_null; });
+    return result;
+}
+
+std::string read_variables(const json_object& object, const std::vector<std::string>& command,
+                           const std::function<void(const std::string&)>& warn, task_fields& out) {
+    const field_values values = map_to_variables(object, command);
+    for (const std::string& argument : command) {
+        for (const std::string_view name : find_required_variables(argument)) {
+            const auto found = values.find(name);
+            if (found == values.end() && variable_name("", name) != name)
+                return fmt::format("${} is not set, because variables are in upper case", name);
+            if (found == values.end())
+                return fmt::format("the field for ${} is missing or null", name);
+            if (!found->second.fault.empty())
+                return found->second.fault;
+        }
+    }
+    for (const auto& [name, value] : values)
+        if (value.fault.empty())
+            out.variables.push_back(fmt::format("{}={}", name, value.text));
+        else
+            warn(fmt::format("${} is not set: {}", name.substr(0, shown_field_name_size),
+                             value.fault));
+    return {};
+}
+
+} // namespace
+
+std::string read_fields(std::string_view body, const std::vector<std::string>& command,
+                        bool has_placeholders, const std::function<void(const std::string&)>& warn,
+                        task_fields& out) {
+    std::vector<std::string> names;
+    for (const std::string& argument :
+         std::span(command).subspan(has_placeholders ? 1 : command.size()))
+        for (std::string& each : find_field_placeholders(argument))
+            names.push_back(std::move(each));
+    json_object object;
+    if (const auto fault = split_fields(body, object)) {
+        return fmt::format("the body is not a JSON object{}{}",
+                           names.empty() ? ""
+                                         : fmt::format(", so it has no field '{}'", names.front()),
+                           trimmed(body).starts_with('{') ? fmt::format(" ({})", fault->text) : "");
+    }
+    for (const std::string& name : names) {
+        std::optional<std::string> text = find_path(object, name);
+        if (!text)
+            return describe_missing(object, name);
+        if (std::string fault = check_value(name, *text); !fault.empty())
+            return fault;
+        out.placeholders.emplace_back(fmt::format("{{.{}}}", name), *std::move(text));
+    }
+    return read_variables(object, command, warn, out);
+}
+
+void set_field_variables(const task_fields& fields, std::vector<std::string>& environment) {
+    std::erase_if(environment,
+                  [](const std::string& each) { return each.starts_with(field_prefix); });
+    environment.insert(environment.end(), fields.variables.begin(), fields.variables.end());
+}
+
+std::vector<std::string> find_field_placeholders(std::string_view text) {
+    std::vector<std::string> names;
+    for (std::size_t at = text.find("{."); at != std::string_view::npos;
+         at = text.find("{.", at + 1)) {
+        const std::size_t end = text.find_first_of("{}", at + 2);
+        const bool is_go_template = text.substr(0, at).ends_with('{');
+        if (end != std::string_view::npos && text[end] == '}' && end > at + 2 && !is_go_template)
+            names.emplace_back(text.substr(at + 2, end - at - 2));
+    }
+    return names;
+}
+
+std::vector<std::string_view> find_required_variables(std::string_view text) {
+    std::vector<std::string_view> result;
+    for (const std::string_view name : find_variables(text)) {
+        const auto at = static_cast<std::size_t>(name.data() - text.data());
+        const std::size_t end = at + name.size();
+        const std::string_view after =
+            text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
+        const bool has_default = after.find_first_of("-=+") == 0;
+        if (text.substr(0, at).ends_with('$') ||
+            (text.substr(0, at).ends_with("${") && !has_default))
+            result.push_back(name);
+    }
+    return result;
+}
+
+std::string field_variable(std::string_view path) {
+    std::string name(path.substr(path.starts_with("[\"") ? 1 : 0));
+    std::erase(name, ']');
+    std::erase(name, '"');
+    return variable_name(field_prefix, name);
+}
+
+} // namespace taskwire::tools::worker

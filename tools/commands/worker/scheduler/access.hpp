@@ -1,0 +1,68 @@
+#pragma once
+
+#include <commands/worker/scheduler/options.hpp>
+#include <common/task_format/queue_traits.hpp>
+
+#include <cstddef>
+#include <variant>
+
+namespace taskwire::tools::scheduling {
+
+/// Consumers whose prefetch matches the worker's room. They are cancelled while there is none.
+struct standing_consumers {
+    std::size_t count = 0;
+    std::size_t prefetch = 1; // of each
+};
+
+/// The same for a special queue, but the last consumer stays even if its next task has to wait.
+struct pinned_consumer {
+    enum class release {
+        at_exit,
+        at_lease, // which can take hours
+        between_tasks,
+    };
+
+    standing_consumers consumers = {1};
+    release released = release::at_exit;
+    /// It also stays during a drain, until the queue's running tasks have ended.
+    bool is_single_active = false;
+};
+
+/// The worker polls the queue, and fetches tasks when it has room for them.
+struct fetching {
+    /// A consumer for one task: the first of a batch, or one that keeps the queue from expiring.
+    enum class consumer { none, standing, pinned };
+
+    consumer beside = consumer::none;
+};
+
+/// How the worker takes tasks from one queue; std::monostate while the queue is closed.
+///
+/// The rule is that the credit which the worker has given the broker never exceeds its room. Only
+/// a pinned consumer is exempt. Credit cannot be withdrawn safely: a delivery that crosses a cancel
+/// is redelivered, and RabbitMQ up to 4.2 counts it as a failed one. So where several queues or a
+/// batch compete for the room, the worker gives credit only for one fetch at a time.
+using queue_access = std::variant<std::monostate, standing_consumers, pinned_consumer, fetching>;
+
+queue_access choose_access(const scheduler_options& options, std::size_t queue,
+                           const queue_traits& traits);
+
+/// All consumers that the queue may have, including a pinned one.
+standing_consumers consumers_of(const queue_access& access);
+/// Null if none of them is pinned.
+const pinned_consumer* pin_of(const queue_access& access);
+bool is_single_active(const queue_access& access);
+/// True if tasks arrive whether or not a slot is free, and then compete with the other queues.
+bool needs_turns(const scheduler_options& options, const queue_access& access);
+
+/// What a fetch from one queue may use a temporary consumer for. Otherwise it is a basic.get.
+struct consumer_uses {
+    bool bulk = false;       // to take many tasks at once
+    bool timeout = false;    // to extend the broker's timeout
+    bool federation = false; // an empty queue pulls from its upstream only for a consumer
+};
+
+consumer_uses choose_consumer_uses(const scheduler_options& options, const queue_access& access,
+                                   const queue_traits& traits);
+
+} // namespace taskwire::tools::scheduling

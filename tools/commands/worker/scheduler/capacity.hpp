@@ -1,0 +1,44 @@
+#pragma once
+
+#include <commands/worker/scheduler/types.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+constexpr std::uint64_t batches_for(std::uint64_t task_count, std::uint64_t batch_size) {
+    return (task_count + batch_size - 1) / batch_size;
+}
+
+/// What the worker holds of one queue, and how much more that queue may get.
+struct queue_capacity {
+    std::uint64_t running = 0;   // slots
+    std::uint64_t held = 0;      // tasks that have not started
+    std::uint64_t incoming = 0;  // tasks that are being fetched
+    std::uint64_t run_limit = 0; // further runs that its breaker and its share allow
+    std::uint64_t batch_size = 1;
+    /// When the held tasks start even if their batch is not full; `never` if none is waiting.
+    time_point batch_due_at = never;
+    /// The held tasks came unasked, and compete with the other queues for a slot.
+    bool needs_turn = false;
+    /// No task may arrive now, so even idle consumers are cancelled.
+    bool is_halted = false;
+    bool is_paused = false;
+};
+
+/// The worker's room for tasks at one moment. The held tasks have not been subtracted.
+struct capacity {
+    std::uint64_t run_limit = 0;  // runs that the free slots and the rate allow
+    std::uint64_t task_limit = 0; // tasks that --max-tasks allows
+    std::chrono::milliseconds batch_wait{0};
+    bool is_draining = false;
+    /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
+    bool awaits_backlog = false;
+    bool is_rate_bound = false; // a rate leaves several slots idle
+    bool has_lease = false;
+    std::vector<queue_capacity> queues = {};
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,201 @@
+#include <commands/worker/scheduler/consumer_set.hpp>
+
+#include <algorithm>
+#include <cassert>
+#include <span>
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+bool is_pinned(const queue_access& access, bool has_lease) {
+    using enum pinned_consumer::release;
+    const pinned_consumer* const pin = pin_of(access);
+    return pin != nullptr &&
+           (pin->released == at_exit || (pin->released == at_lease && !has_lease));
+}
+
+} // namespace
+
+consumer_set::consumer_set(const scheduler_options& options, action_queue& actions)
+    : options_(options), actions_(actions) {
+    const std::size_t count = options.has_several_queues() ? 1 : options.consumer_count;
+    for (std::size_t queue = 0; queue < options.queue_count(); ++queue) {
+        queues_.push_back({.first = consumers_.size(), .count = count});
+        consumers_.insert(consumers_.end(), count, {.queue = queue});
+    }
+}
+
+std::optional<std::size_t> consumer_set::on_delivery(std::size_t consumer) {
+    consumer_state& from = consumers_[consumer];
+    return ++from.unsettled > from.prefetch ? std::nullopt : std::optional(from.credit());
+}
+
+void consumer_set::on_settling(std::size_t consumer) {
+    assert(consumers_[consumer].unsettled > 0);
+    --consumers_[consumer].unsettled;
+    ++consumers_[consumer].settling;
+}
+
+void consumer_set::on_claim_lost(std::size_t consumer) {
+    assert(consumers_[consumer].unsettled > 0);
+    --consumers_[consumer].unsettled;
+}
+
+void consumer_set::plan(const capacity& room, bool is_connected) {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue)
+        plan_queue(queue, room, is_connected);
+}
+
+bool consumer_set::on_settlements_sent() {
+    bool has_waited = false;
+    for (consumer_state& each : consumers_)
+        has_waited |= std::exchange(each.settling, 0) > 0 && each.phase == consumer_phase::idle;
+    return has_waited;
+}
+
+void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
+    const queue_state& of = queues_[queue];
+    const queue_capacity& own = room.queues[queue];
+    assert(consumers_of(of.access).count <= of.count);
+    // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
+    const std::uint64_t taken = own.held + own.incoming;
+    const std::uint64_t free_count =
+        saturating_sub(std::min(room.run_limit, own.run_limit), batches_for(taken, own.batch_size));
+    std::uint64_t left =
+        std::min(free_count * own.batch_size, saturating_sub(room.task_limit, taken));
+    // Credit that the broker already has comes first, because it is not safe to withdraw.
+    for (const bool is_full : {false, true}) {
+        for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+            const consumer_state& each = consumers_[number];
+            if (!each.is_listening() || each.is_full() != is_full)
+                continue;
+            const bool is_surplus = left == 0 && (is_full || own.is_halted);
+            const bool is_outdated =
+                (is_full || number == doubled_) && each.prefetch != prefetch_of(number);
+            if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
+                cancel(number, room);
+            else
+                left = saturating_sub(left, each.credit());
+        }
+    }
+    for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+        consumer_state& each = consumers_[number];
+        // Its next delivery proves to task_history that the broker has its earlier settlements.
+        const bool is_free =
+            each.phase == consumer_phase::idle && each.unsettled + each.settling == 0;
+        if (!is_free || !is_connected || !is_usable(number))
+            continue;
+        if (left == 0 && !must_stay(number, room))
+            return;
+        each.phase = consumer_phase::subscribed;
+        each.prefetch = prefetch_of(number);
+        each.expects_deliveries = options_.prefetches() ||
+                                  (options_.has_several_queues() && pin_of(of.access) == nullptr);
+        left = saturating_sub(left, each.prefetch);
+        actions_.push(action::subscribe{number, queue, each.prefetch});
+    }
+}
+
+void consumer_set::cancel(std::size_t consumer, const capacity& room) {
+    consumer_state& each = consumers_[consumer];
+    assert(each.phase == consumer_phase::subscribed);
+    each.phase = consumer_phase::cancelling;
+    actions_.push(action::cancel{consumer, !each.is_full() &&
+                                               (!room.is_draining || each.expects_deliveries)});
+}
+
+bool consumer_set::is_usable(std::size_t consumer) const {
+    const queue_state& of = queues_[consumers_[consumer].queue];
+    const bool is_lent = is_lending_ && (consumer != of.first || !is_pinned(of.access, false));
+    return consumer - of.first < usable_count(consumers_[consumer].queue) && !is_lent;
+}
+
+bool consumer_set::spare_one(bool may_cost_slot) {
+    if (has_spared_one_ || usable_count(0) < 2)
+        return false;
+    // The last consumer then serves two slots. That needs a cancel, which a lone pinned consumer
+    // must not risk, and room for two tasks at once, which a rate does not give.
+    const std::size_t last = usable_count(0) - 2;
+    if ((last > 0 || pin_of(queues_.front().access) == nullptr) &&
+        options_.rate.interval.count() == 0)
+        doubled_ = last;
+    has_spared_one_ = doubled_ || may_cost_slot;
+    return has_spared_one_;
+}
+
+std::size_t consumer_set::usable_count(std::size_t queue) const {
+    const std::size_t count = consumers_of(queues_[queue].access).count;
+    return has_spared_one_ && count > 1 ? count - 1 : count;
+}
+
+std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
+    const queue_access& access = queues_[consumers_[consumer].queue].access;
+    return consumers_of(access).prefetch * (consumer == doubled_ ? 2 : 1);
+}
+
+bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
+    const consumer_state& own = consumers_[consumer];
+    const queue_state& of = queues_[own.queue];
+    if (room.is_draining) {
+        return is_single_active(of.access) && own.phase == consumer_phase::subscribed &&
+               room.queues[own.queue].running > 0;
+    }
+    const auto is_other = [&own](const consumer_state& each) {
+        return &each != &own && each.phase == consumer_phase::subscribed;
+    };
+    return is_pinned(of.access, room.has_lease) &&
+           std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
+}
+
+bool consumer_set::is_listening(std::size_t queue) const {
+    const queue_state& of = queues_[queue];
+    return std::ranges::any_of(std::span(consumers_).subspan(of.first, of.count),
+                               &consumer_state::is_listening);
+}
+
+bool consumer_set::is_quiet(const capacity& room) const {
+    for (std::size_t number = 0; number < consumers_.size(); ++number) {
+        const consumer_state& each = consumers_[number];
+        if (each.phase == consumer_phase::cancelling ||
+            (each.is_listening() && !must_stay(number, room)))
+            return false;
+    }
+    return true;
+}
+
+bool consumer_set::is_halting(const capacity& room) const {
+    for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
+        const queue_capacity& own = room.queues[queue];
+        const queue_state& of = queues_[queue];
+        for (std::size_t number = of.first; own.is_halted && number < of.first + of.count;
+             ++number) {
+            const consumer_state& each = consumers_[number];
+            const bool must_end = (room.is_draining || own.is_paused) && each.is_listening() &&
+                                  !must_stay(number, room);
+            if ((each.expects_deliveries || own.is_paused) &&
+                (must_end || each.phase == consumer_phase::cancelling))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool consumer_set::may_hand_over() const {
+    return std::ranges::any_of(consumers_, [this](const consumer_state& each) {
+        return is_single_active(queues_[each.queue].access) && each.is_listening() &&
+               each.is_full();
+    });
+}
+
+bool consumer_set::is_cancelling() const {
+    return std::ranges::count(consumers_, consumer_phase::cancelling, &consumer_state::phase) > 0;
+}
+
+bool consumer_set::are_all_idle() const {
+    return std::ranges::all_of(
+        consumers_, [](const consumer_state& each) { return each.phase == consumer_phase::idle; });
+}
+
+} // namespace taskwire::tools::scheduling

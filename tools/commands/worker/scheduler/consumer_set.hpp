@@ -1,0 +1,100 @@
+#pragma once
+
+#include <commands/worker/scheduler/access.hpp>
+#include <commands/worker/scheduler/action_queue.hpp>
+#include <commands/worker/scheduler/capacity.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+/// Keeps the credit of a worker's consumers within its room. An acknowledgement lets the broker
+/// deliver another task; if there is no room for that, the consumer is cancelled just before the
+/// acknowledgement. At that moment its prefetch is used up, so no delivery can cross the cancel,
+/// and a single active consumer has finished its task.
+/// *Lifetimes*: what it gets by reference is borrowed. *Thread safety*: none.
+class consumer_set {
+  public:
+    consumer_set(const scheduler_options& options, action_queue& actions);
+
+    void set_access(std::size_t queue, const queue_access& access) {
+        queues_[queue].access = access;
+    }
+    /// Frees channels: until further notice, only a consumer that its queue needs is kept.
+    void lend_channel(bool is_lent) { is_lending_ = is_lent; }
+    bool spare_one(bool may_cost_slot);
+    bool is_spared(std::size_t consumer) const {
+        return has_spared_one_ && consumer >= usable_count(0);
+    }
+    std::size_t usable_count(std::size_t queue) const;
+
+    /// Returns how many more tasks the consumer can receive; nothing if it has received too many.
+    std::optional<std::size_t> on_delivery(std::size_t consumer);
+    /// A delivery is about to be settled. plan() must come before the settlement is sent.
+    void on_settling(std::size_t consumer);
+    /// Returns true if a consumer has waited for them to start again.
+    bool on_settlements_sent();
+    /// The broker has taken a delivery back.
+    void on_claim_lost(std::size_t consumer);
+    void on_unsubscribed(std::size_t consumer) {
+        consumers_[consumer].phase = consumer_phase::idle;
+    }
+
+    /// Subscribes and cancels.
+    void plan(const capacity& room, bool is_connected);
+
+    /// True if the broker would deliver the queue's next task to one of these consumers.
+    bool is_listening(std::size_t queue) const;
+    /// True if the consumer will not be cancelled now, whatever happens to its tasks.
+    bool must_stay(std::size_t consumer, const capacity& room) const;
+    /// True if no task is on its way, except to consumers that must stay.
+    bool is_quiet(const capacity& room) const;
+    /// True while a halt ends a consumer whose tasks are likely to be on their way.
+    bool is_halting(const capacity& room) const;
+    /// True if a single active consumer is full, and the next plan() could cancel it.
+    bool may_hand_over() const;
+    bool is_full(std::size_t consumer) const { return consumers_[consumer].is_full(); }
+    bool is_cancelling() const;
+    bool are_all_idle() const;
+    std::size_t size() const { return consumers_.size(); }
+
+  private:
+    enum class consumer_phase { idle, subscribed, cancelling };
+    struct consumer_state {
+        std::size_t queue = 0;
+        consumer_phase phase = consumer_phase::idle;
+        std::size_t prefetch = 1;
+        std::size_t unsettled = 0;
+        std::size_t settling = 0; // acknowledgements that are decided but not yet sent
+        /// Tasks are likely to be on their way, so even a drain waits for them before it cancels.
+        bool expects_deliveries = false;
+
+        std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
+        bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
+        /// As the broker sees it.
+        bool is_full() const { return unsettled + settling >= prefetch; }
+    };
+    struct queue_state {
+        queue_access access = {};
+        std::size_t first = 0; // its consumers are first, first + 1, ...
+        std::size_t count = 0;
+    };
+
+    void plan_queue(std::size_t queue, const capacity& room, bool is_connected);
+    bool is_usable(std::size_t consumer) const;
+    std::size_t prefetch_of(std::size_t consumer) const;
+    void cancel(std::size_t consumer, const capacity& room);
+
+    const scheduler_options& options_;
+    action_queue& actions_;
+    std::vector<consumer_state> consumers_;
+    std::vector<queue_state> queues_;
+    std::optional<std::size_t> doubled_; // see spare_one()
+    bool has_spared_one_ = false;
+    bool is_lending_ = false;
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <commands/worker/scheduler/exit_statuses.hpp>
+#include <commands/worker/scheduler/task_event.hpp>
+
+#include <optional>
+
+namespace taskwire::tools::scheduling {
+
+class scheduler;
+
+/// The exit status of a worker. A signal that must be reported wins, then the first error, then an
+/// end that was asked for and not reached, then failed tasks.
+/// *Thread safety*: none.
+class end_status {
+  public:
+    /// `has_goal`: the worker is meant to exit by itself.
+    explicit end_status(bool has_goal) : has_goal_(has_goal) {}
+
+    void on_event(const task_event& event, const scheduler& tasks);
+    /// Returns true if it is the first error.
+    bool on_error(int status);
+    /// `status` is the exit status that reports the signal; INT and any second signal need it.
+    void on_signal(int status, bool is_interrupt);
+    /// The end that was asked for, such as an empty queue.
+    void on_end_reached() { is_end_reached_ = true; }
+    /// Tasks have disappeared from retry queues.
+    void on_vanished() { has_failed_ = true; }
+
+    bool has_error() const { return error_.has_value(); }
+    int value(const scheduler& tasks) const;
+
+  private:
+    std::optional<int> by_signal_;
+    std::optional<int> error_;
+    bool has_goal_;
+    bool is_signalled_ = false;
+    bool is_end_reached_ = false;
+    bool has_failed_ = false;
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,313 @@
+// The scheduler, from the outcome of a task through the outbox to its acknowledgement.
+#include <commands/worker/scheduler/scheduler.hpp>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// So many tasks for the next queue are in the outbox at a time.
+constexpr std::size_t chained_window = 256;
+/// For the results of all tasks that have left their slots.
+constexpr std::size_t unconfirmed_bytes_max = std::size_t{16} << 20U;
+/// What a message in flight takes besides its body, roughly.
+constexpr std::size_t message_overhead = 4096;
+/// How long a task may await its confirms without a slot.
+constexpr std::chrono::milliseconds unconfirmed_time_max{200};
+
+} // namespace
+
+// --- into the outbox
+
+/// The task is acknowledged once the broker has confirmed `copies` and its results. Until then it
+/// counts towards the prefetch, so a broker that accepts nothing slows the worker down.
+void scheduler::complete(task& which, task_end end, run_result result,
+                         std::vector<outgoing> copies) {
+    state::completing attempt{which.slot(), end, std::move(result), !copies.empty()};
+    if (const auto& output = attempt.result.output)
+        attempt.bytes = output->bytes.size() + (output->next_tasks.size() + 1) * message_overhead;
+    attempt.is_stalled = !attempt.slot; // it fails because its results were refused
+    if (may_leave_slot(which, attempt)) {
+        leave_slot(which);
+        attempt.slot.reset();
+        attempt.stalls_at = now_ + unconfirmed_time_max;
+    }
+    enter(which, std::move(attempt));
+    const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
+    publish(which, std::move(copies), is_hurried ? deadlines_after_stop() : outbox::deadlines{});
+}
+
+/// With a prefetch, the next task need not wait for this one's confirms. It does wait if it could
+/// overtake chained tasks, or if a crash has to be traced to it; see crash_evidence.
+bool scheduler::may_leave_slot(const task& which, const state::completing& attempt) const {
+    const auto& output = attempt.result.output;
+    return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
+           output->next_tasks.size() <= chained_window && which.number > last_redelivery_ &&
+           unconfirmed_.bytes + attempt.bytes <= unconfirmed_bytes_max &&
+           !is_single_active(queues_[which.queue()].access);
+}
+
+/// A task whose results are refused or held up occupies a slot again. Otherwise the worker would
+/// run all prefetched tasks, and a stop would repeat them.
+void scheduler::stall(task& which) {
+    auto* const attempt = std::get_if<state::completing>(&which.state);
+    if (attempt == nullptr || std::exchange(attempt->stalls_at, never) == never)
+        return;
+    attempt->is_stalled = true;
+    ++unconfirmed_.stalled_count;
+}
+
+outbox::deadlines scheduler::deadlines_after_stop() const {
+    return {now_ + stop_grace, now_ + stop_grace, stop_grace};
+}
+
+/// As a copy at the end of the queue, because a requeue can count as a failed delivery.
+void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for) {
+    if (which.facts.is_again && !ran_for) // the copy must show that the task may have run
+        ran_for.emplace(0);
+    enter(which, state::returning{});
+    publish(which, {{.to = destination::work_queue, .ran_for = ran_for}},
+            {now_, now_ + hand_back_time_max});
+}
+
+void scheduler::give_up(task& which) {
+    which.is_counted ? finish(which, {task_outcome::handed_back}) : hand_back(which, {});
+}
+
+void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::deadlines until) {
+    const std::optional<delay_note>& note = which.facts.delay.note;
+    for (outgoing& each : messages) {
+        each.lost_runs = which.crashes.count;
+        if (each.to != destination::next_queue)
+            each.address = each.result ? which.facts.reply_address : which.queue();
+        if (note && !each.delay && each.to != destination::failed_queue)
+            each.delay = note->after(each.retry_queue);
+    }
+    if (const auto result = outbox_.put(which.number, std::move(messages), until))
+        on_outbox_result(*result);
+}
+
+// --- out of the outbox
+
+void scheduler::on_published(std::uint64_t number, publish_result result, time_point now) {
+    now_ = now;
+    if (result != publish_result::confirmed && outbox_.awaits(number))
+        stall(tasks_.at(outbox_.task_of(number)));
+    for (const outbox::result& each : outbox_.on_published(number, result, now))
+        on_outbox_result(each);
+    update();
+}
+
+void scheduler::on_outbox_result(const outbox::result& result) {
+    task& which = tasks_.at(result.task);
+    if (which.is<state::completing>())
+        on_completed(which, result);
+    else if (which.is<state::postponing>())
+        on_postponed(which, result.is_confirmed);
+    else
+        on_returned(which, result.is_confirmed);
+}
+
+void scheduler::on_completed(task& which, const outbox::result& result) {
+    auto& attempt = std::get<state::completing>(which.state);
+    const std::optional<int> exit_status = attempt.result.exit_status;
+    if (result.is_refused && !which.abandoned_as)
+        return on_result_refused(which, attempt, result.until);
+    if (!result.is_confirmed) {
+        if (!which.abandoned_as) {
+            emit(which, {.kind = attempt.sends_results ? event_kind::result_not_sent
+                                                       : event_kind::not_kept,
+                         .error = attempt.result.error,
+                         .exit_status = exit_status});
+        }
+        return finish(which, {which.abandoned_as.value_or(task_outcome::handed_back)}, exit_status);
+    }
+    if (!std::exchange(attempt.sends_results, true)) {
+        if (result.is_redirected)
+            attempt.end = {task_outcome::failed, attempt.end.wall_time};
+        if (attempt.has_copy)
+            on_copied(which, attempt);
+        if (which.started_at && !which.facts.is_cancelled)
+            count_for_breaker(which.queue(), attempt.end);
+    }
+    publish_results(which, attempt, result.until);
+}
+
+void scheduler::on_copied(task& which, const state::completing& attempt) {
+    task_event event{.kind = event_kind::kept,
+                     .error = attempt.result.error,
+                     .exit_status = attempt.result.exit_status};
+    if (attempt.end.outcome == task_outcome::retried) {
+        event.kind = event_kind::retried;
+        event.count = which.facts.identity.attempt + 1;
+        event.time = attempt.end.retry_in;
+    }
+    emit(which, std::move(event));
+}
+
+/// Puts the next results into the outbox, or ends the task if there are none left.
+void scheduler::publish_results(task& which, state::completing& attempt, outbox::deadlines until) {
+    const std::size_t chained_count =
+        attempt.result.output ? attempt.result.output->next_tasks.size() : 0;
+    const std::size_t count = std::min(chained_count - attempt.chained_count, chained_window);
+    const bool replies = which.facts.wants_reply && attempt.end.outcome != task_outcome::retried &&
+                         !attempt.has_replied;
+    if (count == 0 && !replies)
+        return finish(which, attempt.end, attempt.result.exit_status);
+    const auto result = std::make_shared<const run_result>(attempt.result);
+    std::vector<outgoing> messages;
+    while (messages.size() < count)
+        messages.push_back(
+            {.to = destination::next_queue, .result = result, .position = attempt.chained_count++});
+    if (messages.empty()) {
+        attempt.has_replied = true;
+        messages.push_back({.to = destination::reply_queue, .result = result});
+    }
+    publish(which, std::move(messages), until);
+}
+
+/// A task that has succeeded fails instead, so that it is kept. One that has failed is kept
+/// already, and replies without its output, or not at all.
+void scheduler::on_result_refused(task& which, state::completing& attempt,
+                                  outbox::deadlines until) {
+    if (attempt.end.outcome == task_outcome::done) {
+        const char* const refused =
+            attempt.has_replied ? "the reply; it may exceed max_message_size, or its queue may be "
+                                  "full or unavailable"
+                                : "a task for the next queue; it may exceed max_message_size";
+        return fail(which,
+                    {.status = run_status::failed,
+                     .wall_time = attempt.end.wall_time,
+                     .error = std::string("unfit as a result: the broker refused ") + refused,
+                     .stderr_tail = attempt.result.stderr_tail,
+                     .may_succeed = false});
+    }
+    const auto output = std::exchange(attempt.result.output, nullptr);
+    attempt.has_replied = !output || output->bytes.empty();
+    publish_results(which, attempt, until);
+}
+
+void scheduler::on_postponed(task& which, bool is_confirmed) {
+    auto [timers, retry_queue] = std::get<state::postponing>(which.state);
+    if (is_confirmed) {
+        emit(which, {.kind = event_kind::delayed, .time = retry_queue});
+        if (const auto by = std::exchange(which.claim, std::nullopt))
+            settle(*by, false);
+        return remove(which);
+    }
+    timers.postpone_at = now_ + timers.pause.next();
+    enter(which, timers);
+}
+
+void scheduler::on_returned(task& which, bool is_confirmed) {
+    which.crashes.is_local = which.crashes.is_local && !is_confirmed; // the copy has the count
+    if (const auto by = std::exchange(which.claim, std::nullopt))
+        settle(*by, !is_confirmed, return_ack{});
+    end_lease(which, is_confirmed ? leases::aim::end : leases::aim::leave);
+    remove(which);
+}
+
+// --- the acknowledgement
+
+/// Ends a task that has had a slot. It is acknowledged, handed back, or left to the broker.
+void scheduler::finish(task& which, task_end end, std::optional<int> exit_status) {
+    leave_slot(which);
+    outbox_.remove(which.number);
+    if (which.claim)
+        end_lease(which, leases::aim::end); // it does not hold the task yet
+    const task_name name = which.name();
+    if (end.outcome == task_outcome::handed_back && which.is_held_by_broker()) {
+        hand_back(which, which.ran_for(now_));
+    } else if (const auto by = which.claim; by && scheduling::is_finished(end.outcome)) {
+        which.claim.reset();
+        const std::uint64_t lost_runs = by->is_overdue ? which.crashes.count + 1 : 0;
+        if (name.id.empty())
+            settle(*by, false);
+        else
+            settle(*by, false, finished_ack{name, by->from, lost_runs});
+        remove(which);
+    } else {
+        end.outcome = finish_unclaimed(which, end.outcome);
+    }
+    emit(name, {.kind = event_kind::over, .end = end, .exit_status = exit_status});
+}
+
+/// Returns what becomes of a task that no delivery settles.
+task_outcome scheduler::finish_unclaimed(task& which, task_outcome outcome) {
+    const bool has_result = scheduling::is_finished(outcome);
+    const task_name name = which.name();
+    if (which.lease != 0) {
+        if (has_result && leases_.has_original(which.lease) && name.identity.is_certain())
+            history_.finished().add(name.identity, now_);
+        has_result ? end_lease(which, leases::aim::end, name)
+                   : end_lease(which, leases::aim::leave);
+        remove(which);
+        return outcome;
+    }
+    const bool is_queue_deleted = which.is_queue_deleted;
+    remove(which);
+    if (is_queue_deleted) {
+        emit(name, {.kind = event_kind::queue_deleted, .count = has_result ? 1U : 0U});
+        return has_result ? outcome : task_outcome::deleted;
+    }
+    return has_result && remember_finished(name) ? outcome : task_outcome::redelivered;
+}
+
+void scheduler::leave_slot(const task& which) {
+    const std::optional<std::size_t> slot = which.slot();
+    if (slot && slots_.leave(*slot))
+        poller_.on_end(which.queue(), now_ - which.started_at.value_or(now_), now_);
+}
+
+void scheduler::settle(const claim& by, bool requeues, std::optional<awaited_ack> awaited) {
+    if (by.from.consumer)
+        consumers_.on_settling(*by.from.consumer);
+    poller_.on_settling(by.from, now_);
+    acks_.settle(by.delivery, requeues, std::move(awaited));
+    if (!tasks_.contains(by.delivery)) // a redelivery that has taken the place of a lost one
+        acks_.forget(by.delivery);
+}
+
+/// The task is done, but will be delivered again. Returns true if the worker will recognize it.
+bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
+    const bool is_known = which.identity.is_certain() && !drain_.is_on;
+    if (is_known) {
+        history_.finished().add(which.identity, now_, may_be_settled);
+        unacknowledged_.push_back(which);
+    }
+    emit(which, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
+    return is_known;
+}
+
+void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_settled,
+                            time_point now) {
+    now_ = now;
+    std::optional<awaited_ack> awaited = acks_.on_sent(delivery);
+    if (!awaited)
+        return;
+    if (const auto* replaced = std::get_if<lease_ack>(&*awaited)) {
+        on_original_acknowledged(replaced->lease, is_sent);
+        return update();
+    }
+    auto& ack = std::get<finished_ack>(*awaited);
+    if (is_sent)
+        return history_.on_ack_sent(ack.from, std::move(ack.task.identity), now);
+    if (remember_finished(ack.task, may_be_settled))
+        return;
+    emit(ack.task, {.kind = event_kind::ack_lost});
+    if (ack.lost_runs > 0) // nothing else shows that a channel without a consumer has closed
+        history_.record_crashes(ack.task.identity, ack.lost_runs);
+}
+
+void scheduler::on_ack_received(delivery_number delivery, bool is_certain, time_point now) {
+    now_ = now;
+    const std::optional<awaited_ack> ack = acks_.on_received(delivery);
+    if (const auto* replaced = ack ? std::get_if<lease_ack>(&*ack) : nullptr)
+        on_original_settled(replaced->lease, is_certain);
+    update();
+}
+
+} // namespace taskwire::tools::scheduling

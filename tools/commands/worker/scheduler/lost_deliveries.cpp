@@ -1,0 +1,43 @@
+#include <commands/worker/scheduler/lost_deliveries.hpp>
+
+#include <commands/worker/scheduler/idle_watch.hpp>
+
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+void lost_deliveries::on_delivery(const task_facts& task, time_point now) {
+    link_ = link_state::unsettled;
+    if (!task.is_again || !ids_.contains(task.id))
+        return;
+    forget();
+    awaited_until_ = now + idle_watch::return_time_max; // for those of the other channels
+}
+
+void lost_deliveries::on_answer() {
+    if (link_ == link_state::asking)
+        link_ = link_state::settled;
+}
+
+void lost_deliveries::on_disconnected(std::set<std::string> held_ids, time_point now) {
+    if (std::exchange(link_, link_state::settled) == link_state::settled)
+        return;
+    // After two losses, the return of one task says nothing about the other connection.
+    ids_ = !have_returned_ && are_awaited(now) ? std::set<std::string>{} : std::move(held_ids);
+    ids_.erase("");
+    awaited_until_ = never;
+    have_returned_ = false;
+}
+
+void lost_deliveries::on_reconnected(time_point now) {
+    if (awaited_until_ == never)
+        awaited_until_ = now + wait_max;
+}
+
+void lost_deliveries::forget() {
+    ids_.clear();
+    awaited_until_ = {};
+    have_returned_ = true;
+}
+
+} // namespace taskwire::tools::scheduling

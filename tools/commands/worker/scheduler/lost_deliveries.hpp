@@ -1,0 +1,49 @@
+#pragma once
+
+#include <commands/worker/scheduler/task_facts.hpp>
+#include <commands/worker/scheduler/types.hpp>
+
+#include <chrono>
+#include <set>
+#include <string>
+
+namespace taskwire::tools::scheduling {
+
+/// Decides for one queue how long the deliveries of a lost connection may still come back.
+///
+/// A connection has unsettled deliveries unless the broker has answered an idle worker since the
+/// last one; a frozen node also swallows acknowledgements, and deliveries that the worker never
+/// sees. The broker returns all deliveries of a node together, so the first redelivery ends the
+/// wait. If other workers get them, only the time limit does.
+/// *Thread safety*: none.
+class lost_deliveries {
+  public:
+    /// With its defaults, RabbitMQ 4.3 takes about 132 s to return those of a frozen node.
+    static constexpr std::chrono::seconds wait_max{150};
+
+    // in
+    void on_delivery(const task_facts& task, time_point now);
+    /// The worker is idle, and asks the broker about the queue.
+    void on_question() { link_ = link_state::asking; }
+    void on_answer();
+    /// `held_ids`: of the tasks that the worker has.
+    void on_disconnected(std::set<std::string> held_ids, time_point now);
+    void on_reconnected(time_point now);
+    /// Ends the wait for the losses so far.
+    void forget();
+
+    // out
+    bool are_awaited(time_point now) const { return now < awaited_until_; }
+    /// False from a loss until the first redelivery.
+    bool have_returned() const { return have_returned_; }
+
+  private:
+    enum class link_state { unsettled, asking, settled };
+
+    link_state link_ = link_state::unsettled;
+    std::set<std::string> ids_;
+    time_point awaited_until_ = {}; // `never` until the worker has reconnected
+    bool have_returned_ = true;
+};
+
+} // namespace taskwire::tools::scheduling

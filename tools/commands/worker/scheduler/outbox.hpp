@@ -1,0 +1,101 @@
+#pragma once
+
+#include <commands/worker/scheduler/action_queue.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+enum class publish_result {
+    confirmed,      // and not returned: a queue has the message
+    failed,         // another try may succeed
+    refused,        // this result will probably never be accepted, but other messages will
+    undeliverable,  // the same, and its queue has had enough tries
+    no_retry_queue, // it is missing and cannot be declared, or the message is too large for it
+    forbidden,      // no message will be accepted, so the worker must stop
+};
+
+/// Every task ends by one rule: publish zero or more messages, await their confirms, acknowledge.
+/// The outbox does the first two steps, and publishes a message again if the broker refuses it.
+/// It backs off for each destination, and resumes as soon as that confirms a message.
+/// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
+class outbox {
+  public:
+    /// A message in flight should be awaited for longer than new tries begin. If the outbox gives
+    /// up on it and it still arrives, the task exists twice.
+    struct deadlines {
+        time_point retry_until = never;
+        time_point confirm_until = never;
+        /// Messages in flight are also awaited for this long after the last confirm of any message.
+        std::chrono::milliseconds after_confirm{0};
+    };
+    /// The outbox has finished with a task.
+    struct result {
+        delivery_number task = 0;
+        bool is_confirmed = false;  // all of its messages
+        bool is_redirected = false; // to the failed queue, for lack of a retry queue
+        bool is_refused = false;    // a message, several times
+        deadlines until = {};       // as they were last
+    };
+    using results = std::vector<result>;
+
+    explicit outbox(action_queue& actions) : actions_(actions) {}
+
+    /// Returns the result if it is already known: there are no messages, or publishing is
+    /// forbidden. Otherwise on_published() or on_deadline() returns it later.
+    std::optional<result> put(delivery_number task, std::vector<outgoing> messages,
+                              deadlines until);
+    /// Moves a task's deadlines forward. Messages that await their next try get it at once.
+    void shorten(delivery_number task, deadlines until);
+    /// No result follows.
+    void remove(delivery_number task);
+
+    results on_published(std::uint64_t number, publish_result outcome, time_point now);
+    results on_deadline(time_point now);
+
+    bool is_in_flight(delivery_number task) const;
+    bool awaits(std::uint64_t number) const { return in_flight_.contains(number); }
+    delivery_number task_of(std::uint64_t number) const { return in_flight_.at(number).task; }
+    bool awaits_any() const { return !in_flight_.empty(); }
+    bool is_forbidden() const { return is_forbidden_; }
+
+  private:
+    struct entry {
+        deadlines until;
+        std::size_t unconfirmed_count = 0;
+        std::size_t in_flight_count = 0; // the others are in a backlog
+        bool is_redirected = false;
+        bool is_refused = false;
+    };
+    /// The messages that await another try at one destination, by task and position.
+    struct backlog {
+        std::multimap<std::pair<delivery_number, std::size_t>, outgoing> messages = {};
+        time_point retry_at = never;
+        backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+    };
+    using backlog_key =
+        std::tuple<destination, std::size_t, std::chrono::milliseconds, delivery_number>;
+
+    static backlog_key key_of(delivery_number task, const outgoing& message);
+    void send(delivery_number task, outgoing message);
+    void back_off(delivery_number task, outgoing message, time_point now);
+    void resume(const backlog_key& key, time_point now);
+    void send_oldest(backlog& waiting, std::size_t count);
+    time_point gives_up_at(const entry& of) const;
+    result conclude(delivery_number task, bool is_confirmed);
+
+    action_queue& actions_;
+    std::map<delivery_number, entry> entries_;
+    std::map<std::uint64_t, action::publish> in_flight_; // by number
+    std::map<backlog_key, backlog> backlogs_;
+    std::uint64_t last_number_ = 0;
+    time_point confirmed_at_ = {};
+    bool is_forbidden_ = false;
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,69 @@
+// The poller's fetches from queues that claim to be empty: they may lack a leader, or be federated.
+#include <commands/worker/scheduler/poller.hpp>
+
+namespace taskwire::tools::scheduling {
+
+/// A multiple of the interval, so that the probes of all queues coincide.
+time_point poller::next_probe_at(time_point now, std::chrono::milliseconds interval) {
+    return time_point(interval * ((now.time_since_epoch() + interval * 3 / 2) / interval));
+}
+
+void poller::postpone(time_point& timer, std::chrono::milliseconds interval, time_point now) {
+    if (timer != never)
+        timer = next_probe_at(now, interval);
+}
+
+void poller::on_task_seen(source& of, time_point now) const {
+    of.is_pulling = of.uses.federation && (of.is_pulling || now - upstream_time < of.waited_at);
+    if (of.is_pulling)
+        of.federation_at = now + upstream_time;
+    else
+        postpone(of.federation_at, options_.polling.federation, now);
+}
+
+/// True if the queue claims to be empty, and a task that came all the same could start.
+bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
+    const source& of = sources_[queue];
+    const queue_capacity& own = room.queues[queue];
+    return own.run_limit > of.reserved && may_poll(queue) && of.ready == 0U &&
+           !of.probe.is_in_flight() && !of.fetch.is_in_flight();
+}
+
+/// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
+std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
+    std::uint64_t count = 0;
+    for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
+        source& of = sources_[queue];
+        if (now >= of.probe_at && may_try_empty(room, queue)) {
+            send(of.probe, 1, now);
+            actions_.push(action::fetch{.queue = queue, .is_probe = true});
+            ++count;
+        }
+    }
+    return count;
+}
+
+/// A fetch without a leader would cost the main connection, so a probe comes first. The probes of
+/// all queues precede the fetches, which keeps their connection open only briefly.
+void poller::serve_federation(const capacity& room, std::uint64_t spare_count, time_point now) {
+    std::vector<std::size_t> due;
+    for (std::size_t queue = 0; queue < sources_.size() && spare_count > 0; ++queue) {
+        source& of = sources_[queue];
+        if (now < of.federation_at || of.poll.is_in_flight() || !may_try_empty(room, queue))
+            continue;
+        if (now < of.leader_seen_at + leader_lifetime)
+            due.push_back(queue);
+        else
+            of.probe_at = now;
+    }
+    spare_count -= send_probes(room, spare_count, now);
+    for (std::size_t next = 0; next < due.size() && next < spare_count; ++next) {
+        source& of = sources_[due[next]];
+        of.waited_at = never;
+        of.is_pulling = false;
+        send(of.fetch, 1, now);
+        actions_.push(action::fetch{.queue = due[next], .uses_consumer = true});
+    }
+}
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,186 @@
+// The scheduler, from the end of a run to the outcome of its tasks.
+#include <commands/worker/scheduler/scheduler.hpp>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace taskwire::tools::scheduling {
+
+namespace {
+
+/// A service manager or a terminal signals its processes one after another.
+constexpr std::chrono::seconds signal_spread{1};
+
+/// No retry queue has just this time, so the copy goes the way of a delayed task.
+void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
+    copy.retry_queue = next_delay_step(std::max(delay, delay_queue_times().front())).time;
+    copy.retry_in = std::clamp(delay, std::chrono::milliseconds{1}, copy.retry_queue);
+    copy.delay = delay_note{delay}.after(copy.retry_queue);
+    copy.starts_in = delay;
+}
+
+} // namespace
+
+void scheduler::on_runs_ended(std::span<const std::size_t> slots, const run_result& result,
+                              time_point now) {
+    now_ = now;
+    for (const std::size_t each : slots) {
+        count_start(each);
+        slots_[each].run.size() > 1 ? on_batch_ended(each, result) : on_run_ended(each, result);
+    }
+    update();
+}
+
+void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
+    task& which = tasks_.at(slots_[slot].run.front());
+    if (which.abandoned_as)
+        return finish(which, {*which.abandoned_as}, result.exit_status);
+    if (which.facts.is_cancelled)
+        return end_cancelled(which, result);
+    switch (result.status) {
+    case run_status::done_then_drain:
+        ask_for_drain(which, "requested this with " + result.error, result.exit_status);
+        [[fallthrough]];
+    case run_status::done:
+        return complete(which, {task_outcome::done, result.wall_time}, result, {});
+    case run_status::failed:
+        return result.died_of_stop ? on_signalled(which, slot, result) : fail(which, result);
+    case run_status::stop_worker:
+        actions_.push(task_event{.kind = event_kind::command_unusable, .error = result.error});
+        begin_drain(false);
+        [[fallthrough]];
+    case run_status::not_now:
+        which.started_at.reset();
+        return finish(which, {task_outcome::handed_back});
+    case run_status::start_again:
+        return restart_later(which, slot, result);
+    }
+}
+
+/// Only exit status 0 acknowledges a batch: a command that exits with a stop code may have read
+/// only a part of it. A run that was terminated has done none of its tasks, whatever it reports.
+/// After a failure each task runs again, alone.
+void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
+    const std::vector<delivery_number> members = slots_[slot].run;
+    const bool is_terminated = slots_[slot].is_terminated;
+    const bool asks_for_drain = result.status == run_status::done_then_drain && !is_terminated;
+    const bool is_done = asks_for_drain ? result.exit_status == 0
+                                        : result.status == run_status::done && !is_terminated;
+    const task& first = tasks_.at(members.front());
+    if (asks_for_drain) {
+        ask_for_drain(first, "requested this with " + result.error, result.exit_status);
+    } else if (!is_done && !is_terminated) {
+        emit(first, {.kind = event_kind::batch_failed,
+                     .error = result.error,
+                     .count = members.size(),
+                     .exit_status = result.exit_status});
+    }
+    auto time_left = result.wall_time;
+    auto count_left = std::ssize(members);
+    for (const delivery_number number : members) {
+        task& each = tasks_.at(number);
+        const auto own_time = time_left / count_left--;
+        time_left -= own_time;
+        each.facts.is_again = true;
+        if (each.abandoned_as) {
+            finish(each, {*each.abandoned_as, own_time});
+        } else if (each.facts.is_cancelled) {
+            end_cancelled(each, {.wall_time = own_time});
+        } else if (is_done) {
+            complete(each, {task_outcome::done, own_time}, {.exit_status = result.exit_status}, {});
+        } else if (asks_for_drain && each.is_held_by_broker()) {
+            finish(each, {task_outcome::handed_back});
+        } else {
+            leave_slot(each);
+            enter(each, state::waiting{now_});
+        }
+    }
+}
+
+void scheduler::ask_for_drain(const task& which, const std::string& reason,
+                              std::optional<int> exit_status) {
+    if (!drain_.is_on)
+        emit(which, {.kind = event_kind::stop_asked, .error = reason, .exit_status = exit_status});
+    begin_drain(false);
+}
+
+/// The task keeps its slot. If it were handed back, the broker would deliver it again at once.
+void scheduler::restart_later(task& which, std::size_t slot, const run_result& result) {
+    which.started_at.reset();
+    if (drain_.stopped_at)
+        return finish(which, {task_outcome::handed_back});
+    const auto pause = slots_[slot].restart_pause.next();
+    enter(which, state::restarting{slot, now_ + pause});
+    emit(which, {.kind = event_kind::not_started, .error = result.error, .time = pause});
+}
+
+/// If the signal that ended the run was meant for the worker, too, the task has not failed.
+void scheduler::on_signalled(task& which, std::size_t slot, const run_result& result) {
+    if (!drain_.stopped_at)
+        return enter(which, state::signalled{slot, now_ + signal_spread, result});
+    if (now_ - *drain_.stopped_at > signal_spread)
+        return fail(which, result);
+    end_with_worker(which, result);
+}
+
+void scheduler::end_with_worker(task& which, const run_result& result) {
+    const std::optional<int> exit_status = result.exit_status;
+    emit(
+        which,
+        {.kind = event_kind::ended_with_worker, .error = result.error, .exit_status = exit_status});
+    finish(which, {task_outcome::handed_back}, exit_status);
+}
+
+void scheduler::fail(task& which, run_result result) {
+    const retry_policy& policy = options_.retries;
+    const std::uint64_t attempt = which.facts.identity.attempt;
+    const retry_policy::decision next =
+        policy.decide({attempt, which.crashes.count, result.exit_status, result.may_succeed});
+    task_end end{task_outcome::failed, result.wall_time};
+    outgoing copy{.to = destination::failed_queue, .failure = result};
+    switch (next.action) {
+    case failure_action::stop:
+        ask_for_drain(which, "failed: " + result.error, result.exit_status);
+        return finish(which, {task_outcome::handed_back}, result.exit_status);
+    case failure_action::drop:
+        emit(which, {.kind = event_kind::dropped,
+                     .error = result.error,
+                     .exit_status = result.exit_status});
+        return complete(which, end, std::move(result), {});
+    case failure_action::retry:
+        end.outcome = task_outcome::retried;
+        end.retry_in = policy.add_jitter(next.delay, std::hash<std::string>{}(which.facts.id));
+        // A task that has failed before, or asks for a later try, says little about the command.
+        end.points_at_command = attempt == 1 && result.exit_status != status_try_later;
+        copy.to = destination::retry_queue;
+        copy.retry_queue = next.delay;
+        copy.retry_in = end.retry_in;
+        if (result.requested_delay) {
+            end.retry_in = *result.requested_delay;
+            postpone_copy(copy, end.retry_in);
+        }
+        break;
+    case failure_action::keep:
+        break;
+    }
+    complete(which, end, std::move(result), {std::move(copy)});
+}
+
+void scheduler::count_for_breaker(std::size_t queue, const task_end& end) {
+    breaker& failures = queues_[queue].failures;
+    if (end.outcome == task_outcome::done) {
+        if (failures.is_open())
+            actions_.push(task_event{.kind = event_kind::breaker_closed, .queue = queue});
+        return failures.on_success();
+    }
+    const bool counts = options_.counts_every_failure ? scheduling::is_finished(end.outcome)
+                                                      : end.points_at_command;
+    if (counts && failures.on_failure(now_)) {
+        actions_.push(task_event{.kind = event_kind::breaker_opened,
+                                 .count = options_.breaker_threshold,
+                                 .queue = queue});
+    }
+}
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,103 @@
+#pragma once
+
+#include <commands/worker/scheduler/action_queue.hpp>
+#include <commands/worker/scheduler/capacity.hpp>
+#include <commands/worker/scheduler/options.hpp>
+#include <commands/worker/scheduler/permit_pool.hpp>
+#include <commands/worker/scheduler/poller.hpp>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+/// The scheduler's view of the limits that it shares with other workers: a run needs a permit from
+/// each pool. It holds a permit of the first pool while it waits for the second, so a slow rate
+/// comes first. A fast rate comes last, or each start would move a permit of --shared-jobs to
+/// another worker. The two orders cannot deadlock: a slow rate leaves permits over for a fast one.
+/// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
+class shared_limiter {
+  public:
+    shared_limiter(const scheduler_options& options, action_queue& actions)
+        : actions_(actions), slot_count_(options.slot_count) {
+        for (const permit_limit& each : options.shared_limits)
+            pools_.emplace_back(each, options.seed);
+        std::ranges::partition(pools_, [](const permit_pool& each) {
+            const permit_limit& limit = each.limit();
+            return limit.has_burst() || (limit.is_rate() && limit.count <= slow_rate_permits_max);
+        });
+    }
+
+    /// Asks for the permits that the room could use, and reduces it to those that are here.
+    void limit_room(capacity& room, const poller& source, bool is_connected, time_point now) {
+        if (pools_.empty())
+            return;
+        auto [demand, filling_count] = measure_demand(room, source, now);
+        demand.wanted = is_connected ? demand.wanted : 0;
+        room.awaits_backlog = room.run_limit > demand.taken && demand.wanted == 0;
+        for (permit_pool& each : pools_) {
+            each.update(demand, now);
+            actions_.wake_at(each.changes_at(now));
+            const std::uint64_t allowed = each.room(now);
+            room.run_limit = std::min(room.run_limit, allowed + filling_count);
+            demand.taken = std::min(demand.taken, allowed);
+            demand.wanted = std::min(demand.wanted, allowed - demand.taken);
+        }
+    }
+    bool may_start(time_point now) const {
+        return std::ranges::all_of(pools_, [now](const auto& each) { return each.may_start(now); });
+    }
+    void reserve(time_point now) {
+        for (permit_pool& each : pools_)
+            each.reserve(now);
+    }
+    void on_start(time_point now) {
+        for (permit_pool& each : pools_)
+            each.on_start(now);
+    }
+
+    std::span<permit_pool> pools() { return pools_; }
+
+  private:
+    static constexpr std::uint64_t slow_rate_permits_max = 2;
+
+    /// Also returns how many slots are kept for a batch that is still filling. Such a batch needs
+    /// no permit yet.
+    std::pair<permit_demand, std::uint64_t>
+    measure_demand(const capacity& room, const poller& source, time_point now) const {
+        permit_demand result{.has_tasks = false};
+        std::uint64_t possible = 0;
+        std::uint64_t filling_count = 0;
+        for (std::size_t queue = 0; queue < room.queues.size(); ++queue) {
+            const queue_capacity& own = room.queues[queue];
+            const std::uint64_t taken = own.held + own.incoming;
+            const std::uint64_t all = taken + source.backlog(queue, now);
+            const bool is_probing = all > taken && !source.expects_tasks(queue);
+            const bool may_be_partial = room.is_draining || all >= room.task_limit || is_probing ||
+                                        own.incoming > 0 || source.is_batch_due(room, queue, now);
+            const std::uint64_t runs =
+                std::min(may_be_partial ? batches_for(all, own.batch_size) : all / own.batch_size,
+                         own.run_limit);
+            const std::uint64_t taken_runs =
+                std::min(batches_for(taken, own.batch_size), own.run_limit);
+            result.has_tasks = result.has_tasks || own.held > 0 || source.expects_tasks(queue);
+            result.running += own.running;
+            result.taken += std::min(taken_runs, runs);
+            filling_count += own.needs_turn ? 0 : saturating_sub(taken_runs, runs);
+            possible += runs;
+        }
+        result.taken = std::min(result.taken, saturating_sub(slot_count_, result.running));
+        const std::uint64_t run_limit = saturating_sub(room.run_limit, filling_count);
+        result.wanted =
+            saturating_sub(std::min({possible, run_limit, room.task_limit}), result.taken);
+        return {result, filling_count};
+    }
+
+    action_queue& actions_;
+    std::uint64_t slot_count_;
+    std::vector<permit_pool> pools_;
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <commands/worker/scheduler/options.hpp>
+#include <commands/worker/scheduler/types.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+namespace taskwire::tools::scheduling {
+
+/// Workers that share a burst of tasks can each get a part of its last batches, and no further task
+/// would fill these parts. So if other workers have taken a full batch of the tasks that this one
+/// has counted, its partial batch is due when the burst ends. A queue's only worker receives all
+/// that it counts, and is not affected. Nor are bursts that repeat within `batch_wait`, because
+/// each fills the parts of the one before.
+/// *Thread safety*: none.
+class split_batch_detector {
+  public:
+    /// A burst has ended after this long without a delivery or a change of the queue's count. So a
+    /// longer run ends it too: the counts are then old, and an extra run would be expensive.
+    static constexpr std::chrono::milliseconds quiet_time{500};
+
+    explicit split_batch_detector(const scheduler_options& options)
+        : batch_size_(options.batch_size), batch_wait_(options.batch_wait) {}
+
+    void on_count(std::uint64_t ready, time_point now) {
+        if (ready == ready_)
+            return;
+        continue_burst(now);
+        ready_ = ready;
+        unreceived_ = std::max(unreceived_, ready);
+    }
+    void on_delivery(time_point now) {
+        continue_burst(now);
+        unreceived_ = saturating_sub(unreceived_, 1);
+    }
+
+    /// When a partial batch is due whose first task came at `since`; `never` if it has to wait.
+    time_point due_at(time_point since) const {
+        if (since <= flushed_at_)
+            return flushed_at_;
+        return needs_flush() && since <= burst_ends_at_ ? burst_ends_at_ : never;
+    }
+
+  private:
+    bool is_split() const { return unreceived_ >= batch_size_ && ready_ < batch_size_; }
+    bool needs_flush() const { return is_split() && burst_ends_at_ >= flush_allowed_at_; }
+    void continue_burst(time_point now) {
+        if (now >= burst_ends_at_)
+            end_burst();
+        burst_ends_at_ = now + quiet_time;
+    }
+    void end_burst() {
+        if (needs_flush())
+            flushed_at_ = burst_ends_at_;
+        if (is_split())
+            flush_allowed_at_ = burst_ends_at_ + batch_wait_;
+        unreceived_ = 0;
+    }
+
+    std::uint64_t batch_size_;
+    std::chrono::milliseconds batch_wait_;
+    std::uint64_t ready_ = 0;      // the last count
+    std::uint64_t unreceived_ = 0; // tasks that were counted in this burst, and have not come
+    time_point burst_ends_at_ = {};
+    time_point flushed_at_ = time_point::min(); // older tasks stay due while their batch is fetched
+    time_point flush_allowed_at_ = {};
+};
+
+} // namespace taskwire::tools::scheduling

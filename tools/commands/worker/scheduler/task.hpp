@@ -1,0 +1,182 @@
+#pragma once
+
+#include <commands/worker/scheduler/run_result.hpp>
+#include <commands/worker/scheduler/task_event.hpp>
+#include <commands/worker/scheduler/task_facts.hpp>
+
+#include <cassert>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <variant>
+
+namespace taskwire::tools::scheduling {
+
+/// The states of a task in a worker.
+///
+///     delayed ──▶ waiting ──▶ running ──▶ completing ──▶ acknowledged
+///      │   ▲         ▲ failed  │ │   ▲
+///      ▼   │         └─ batch ─┘ ▼   │          any state ──▶ returning ──▶ acknowledged
+///     postponing           signalled, restarting
+///
+/// In postponing, completing and returning, the task's messages are in the outbox.
+namespace state {
+
+/// It is not due yet. A copy goes to a retry queue at `postpone_at`.
+struct delayed {
+    time_point due_at = {};
+    time_point postpone_at = never;
+    backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
+};
+/// That copy is on its way.
+struct postponing {
+    delayed before;
+    std::chrono::milliseconds retry_queue{0};
+};
+/// For a slot, or for its batch to fill.
+struct waiting {
+    time_point since = {};
+};
+struct running {
+    std::size_t slot = 0;
+};
+/// The run could not start for lack of a resource.
+struct restarting {
+    std::size_t slot = 0;
+    time_point at = {};
+};
+/// A stop signal has ended the run. Unless the worker receives one, too, the task fails `at`.
+struct signalled {
+    std::size_t slot = 0;
+    time_point at = {};
+    run_result result = {};
+};
+/// The attempt has a result. Its messages go out in this order, each kind once those before it are
+/// confirmed: a copy if it has failed, the tasks for the next queue, the reply.
+struct completing {
+    std::optional<std::size_t> slot = {}; // see scheduler::may_leave_slot
+    task_end end = {};
+    run_result result = {};
+    bool has_copy = false;
+    bool sends_results = false;    // the copy is confirmed, or there is none
+    std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
+    bool has_replied = false;
+    std::size_t bytes = 0;        // the memory that its results take
+    time_point stalls_at = never; // see scheduler::stall
+    bool is_stalled = false;
+};
+/// It is being handed back to its queue.
+struct returning {};
+
+} // namespace state
+
+using task_state =
+    std::variant<state::delayed, state::postponing, state::waiting, state::running,
+                 state::restarting, state::signalled, state::completing, state::returning>;
+
+/// The tasks that have left their slots, and await the confirms of their results.
+struct unconfirmed_tasks {
+    std::size_t count = 0;
+    std::size_t stalled_count = 0;
+    std::size_t bytes = 0;
+
+    void add(const state::completing& attempt) {
+        ++count;
+        stalled_count += attempt.is_stalled ? 1 : 0;
+        bytes += attempt.bytes;
+    }
+    void remove(const state::completing& attempt) {
+        assert(count > 0 && bytes >= attempt.bytes && (stalled_count > 0 || !attempt.is_stalled));
+        --count;
+        stalled_count -= attempt.is_stalled ? 1 : 0;
+        bytes -= attempt.bytes;
+    }
+};
+
+/// The right to acknowledge a task. It ends with the delivery's channel, and a redelivery of the
+/// same task can take its place.
+struct claim {
+    delivery_number delivery = 0;
+    origin from = {};
+    time_point renew_at = never; // shortly before the broker takes the task back
+    bool is_overdue = false;     // that time has passed, and there is no lease
+    bool is_extendable = false;  // see task_facts::extends_timeout
+};
+
+/// How many runs of a task were interrupted.
+struct crash_count {
+    std::uint64_t count = 0;
+    bool must_be_noted = false; // in a copy of the task, which runs instead
+    bool is_local = false;      // only this worker knows the count; see task_history
+};
+
+/// A task from its delivery until it is settled.
+struct task {
+    delivery_number number = 0;
+    task_facts facts = {};
+    task_state state = {};
+    /// The broker holds the task for this worker through its claim or its lease. With neither, the
+    /// broker delivers it again.
+    std::optional<scheduling::claim> claim = {};
+    std::uint64_t lease = 0; // 0: none
+    crash_count crashes = {};
+    bool is_counted = false; // towards --max-tasks: it has had a slot
+    bool is_queue_deleted = false;
+    std::optional<time_point> started_at = {};
+    std::optional<task_outcome> abandoned_as = {}; // its outcome, whatever the run reports
+
+    std::size_t queue() const { return facts.identity.queue; }
+    task_name name() const { return {facts.identity, facts.id}; }
+    template <class State>
+    bool is() const {
+        return std::holds_alternative<State>(state);
+    }
+    std::optional<std::size_t> slot() const {
+        const auto slot_of = [](const auto& each) -> std::optional<std::size_t> {
+            if constexpr (requires { each.slot; })
+                return each.slot;
+            else
+                return std::nullopt;
+        };
+        return std::visit(slot_of, state);
+    }
+    bool is_in_progress() const { return slot() || is<state::completing>(); }
+    bool may_have_crashed() const { return facts.marks.is_redelivered || crashes.count > 0; }
+    /// It has started, so it stays in this worker even if its claim is lost.
+    bool is_active() const { return is_counted && !is<state::returning>(); }
+    bool is_held_by_broker() const { return claim || lease != 0; }
+    std::optional<std::chrono::milliseconds> ran_for(time_point now) const {
+        if (!started_at)
+            return std::nullopt;
+        return std::chrono::ceil<std::chrono::milliseconds>(now - *started_at);
+    }
+};
+
+/// Whether an operator can cancel a task in this worker.
+enum class cancel_stage {
+    possible,
+    ending,   // it has been cancelled
+    leaving,  // it is on its way to a retry queue or the work queue, and can be cancelled there
+    too_late, // it has its final result
+};
+
+cancel_stage cancel_stage_of(const task& held);
+
+enum class timer_name {
+    delay,        // a delayed task is due, or its copy is tried again
+    restart,      // see state::restarting
+    signal_grace, // see state::signalled
+    stall,        // see state::completing
+    ack_deadline, // see claim::renew_at
+};
+
+struct timer {
+    timer_name name = timer_name::ack_deadline;
+    time_point at = never;
+};
+
+/// The timer of a task that expires first. The outbox and the leases have their own.
+timer next_timer(const task& of);
+
+} // namespace taskwire::tools::scheduling

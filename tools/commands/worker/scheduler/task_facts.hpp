@@ -1,0 +1,36 @@
+#pragma once
+
+#include <commands/worker/scheduler/crash_evidence.hpp>
+#include <commands/worker/scheduler/finished_tasks.hpp>
+#include <commands/worker/scheduler/types.hpp>
+#include <common/task_format/format.hpp>
+
+#include <string>
+
+namespace taskwire::tools::scheduling {
+
+/// What the scheduler needs to know about a delivered message.
+struct task_facts {
+    /// Its message id, or one that the worker has made up. If it is empty, the scheduler does not
+    /// track the task's acknowledgement.
+    std::string id = {};
+    task_identity identity = {};
+    crash_marks marks = {};
+    bool is_again = false;  // it may have started before
+    std::string lease = {}; // the lease queue that it has come back from, if any
+    delay_left delay = {};
+    bool fits_batch = true; // its body can be told from the others
+    bool wants_reply = false;
+    std::size_t reply_address = 0; // a hash of reply_to
+    /// It came to a consumer that has asked for an unlimited timeout; basic.get cannot ask.
+    bool extends_timeout = true;
+    bool is_cancelled = false; // by an operator
+};
+
+/// Names a task that the scheduler no longer holds.
+struct task_name {
+    task_identity identity = {};
+    std::string id = {};
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <commands/worker/scheduler/crash_evidence.hpp>
+#include <commands/worker/scheduler/finished_tasks.hpp>
+#include <commands/worker/scheduler/options.hpp>
+#include <commands/worker/scheduler/task.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+namespace taskwire::tools::scheduling {
+
+/// What a worker remembers of past tasks, in order to judge their redeliveries: which tasks are
+/// finished although the broker may not know it, and how often a task has crashed.
+/// *Thread safety*: none.
+class task_history {
+  public:
+    static constexpr std::size_t crash_record_count_max = 10'000; // the oldest are forgotten
+
+    task_history(const scheduler_options& options, std::size_t consumer_count);
+
+    // AMQP has no reply to an acknowledgement; only later traffic proves that it has arrived. If
+    // its channel is lost before that, the task is added to finished().
+    void on_ack_sent(const origin& from, task_identity task, time_point now);
+    /// A delivery uses the credit of an acknowledgement. The consumer has `credit` left.
+    void on_delivery(const origin& from, std::size_t credit);
+    /// The broker has answered a poll or a fetch.
+    void on_answer(std::size_t queue, time_point asked_at);
+    void on_channel_lost(const origin& from, time_point now);
+    void on_disconnected(time_point now);
+    finished_tasks& finished() { return finished_; }
+
+    /// Keeps a count that neither the task nor its queue has. Classic queues do not count a
+    /// consumer timeout, nor does RabbitMQ 4.3, so such a task would otherwise run for ever.
+    void record_crashes(task_identity task, std::uint64_t count);
+    /// Call it for each delivery that is to run. A recorded count is used once.
+    crash_count count_crashes(const task_facts& delivered);
+    /// The same by the delivery alone, for a task that is not due yet.
+    std::uint64_t count_crashes(std::size_t queue, const crash_marks& marks) {
+        return evidence_[queue].judge(marks, crash_limit_).count;
+    }
+
+  private:
+    struct unproven_ack {
+        task_identity task;
+        time_point sent_at;
+    };
+    struct crash_record {
+        task_identity task;
+        std::uint64_t count;
+    };
+
+    std::deque<unproven_ack>& acks_of(const origin& from);
+    void on_lost(std::deque<unproven_ack>& acks, time_point now);
+
+    std::size_t consumer_count_;
+    std::uint64_t crash_limit_;
+    std::vector<std::deque<unproven_ack>> acks_; // by consumer, then by queue for fetched tasks
+    finished_tasks finished_;
+    std::deque<crash_record> crashes_;     // few, and searched only for redelivered tasks
+    std::vector<crash_evidence> evidence_; // by queue
+};
+
+} // namespace taskwire::tools::scheduling

@@ -1,0 +1,44 @@
+#pragma once
+
+#include <commands/worker/scheduler/lost_deliveries.hpp>
+#include <commands/worker/services/service_context.hpp>
+#include <queues/stats/status_reader.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Finds out for --exit-when-empty whether a dead node may still hold tasks of one queue, which
+/// then looks empty. The broker goes on counting that node's consumers, so the sign is a consumer
+/// that no worker accounts for. It asks only after the worker has lost deliveries.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class dead_node_check {
+  public:
+    dead_node_check(const service_context& context, const work_queue& queue)
+        : context_(context), queue_(queue) {}
+
+    scheduling::lost_deliveries& deliveries() { return deliveries_; }
+    /// Call it before the scheduler learns of the loss.
+    void on_disconnected();
+    /// Call it when the queue is empty. *Errors*: throws taskwire::error.
+    asio::awaitable<bool> may_hold_tasks();
+
+  private:
+    /// Returns nothing if the broker has given no reliable count.
+    asio::awaitable<std::optional<std::uint64_t>> count_unexplained_consumers();
+    asio::awaitable<bool> is_quorum_queue();
+    void give_up(const std::string& obstacle);
+
+    const service_context& context_;
+    const work_queue& queue_;
+    scheduling::lost_deliveries deliveries_;
+    std::optional<status::status_reader> reader_;
+    bool is_known_as_quorum_ = false;
+    bool is_announced_ = false; // the present wait
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <commands/worker/services/dead_node_check.hpp>
+#include <commands/worker/services/service.hpp>
+#include <commands/worker/services/service_context.hpp>
+#include <queues/stats/hidden_tasks.hpp>
+
+#include <cstddef>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Finds out for --exit-when-empty whether any task is left. As a service, it samples the queues
+/// while this worker's retries are due; see status::hidden_tasks.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class empty_check : public service {
+  public:
+    struct finding {
+        bool is_empty = false;
+        std::optional<advice> refusal = {}; // the user may not see it, so it will never be empty
+    };
+
+    explicit empty_check(const service_context& context);
+
+    asio::awaitable<void> run();
+    /// `retried` is an event of that kind.
+    void on_retried(const scheduling::task_event& retried);
+    void on_delivery(std::size_t queue, const scheduling::task_facts& task);
+    /// The connection has broken off. Call it before the scheduler learns of that.
+    void on_disconnected();
+    void on_reconnected();
+
+    /// Whether no task is in a work queue or a retry queue, on its way between them, or held by a
+    /// dead node.
+    asio::awaitable<finding> check();
+    /// True if retries that were held back have not returned.
+    bool has_lost_tasks() const { return has_lost_tasks_; }
+
+  private:
+    enum class step { work_queue, retry_queues, dead_node, proof, held_back };
+
+    /// The tasks of one queue that have failed in this worker, and have not come back to it.
+    struct own_retries {
+        std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
+        status::hidden_tasks hidden;
+        std::uint64_t total = 0;        // of ready tasks and this worker's deliveries, at least
+        std::optional<bool> may_reject; // the queue, at the previous sample
+
+        clock::time_point needs_samples_from() const;
+        /// If the queue `is_shared`, other workers may get the tasks that are due or nearly so.
+        void on_sample(bool may_reject_now, bool is_shared);
+    };
+
+    asio::awaitable<void> sample(const work_queue& queue);
+    asio::awaitable<bool> finds_no_task(work_queue& queue, step next);
+    asio::awaitable<bool> is_queue_empty(const work_queue& queue, bool needs_proof);
+    asio::awaitable<bool> are_retry_queues_empty(work_queue& queue);
+    bool are_retries_back(const work_queue& queue);
+
+    const service_context& context_;
+    std::vector<own_retries> retries_;       // by queue
+    std::deque<dead_node_check> dead_nodes_; // by queue
+    bool is_watching_ = false;               // run() wakes by itself
+    bool has_lost_tasks_ = false;
+};
+
+} // namespace taskwire::tools::worker

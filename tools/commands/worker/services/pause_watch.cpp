@@ -1,0 +1,157 @@
+#include <commands/worker/services/pause_watch.hpp>
+
+#include <common/cli/shell_word.hpp>
+#include <queues/broker/pause_marker.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+using scheduling::scheduler;
+
+/// The broker logs each check of a queue that is not paused as an error.
+constexpr std::chrono::seconds announced_interval{60};
+
+scheduling::backoff make_read_backoff() {
+    return {std::chrono::milliseconds{200}, std::chrono::seconds{5}};
+}
+
+} // namespace
+
+pause_watch::pause_watch(const service_context& context, queue_supervisor& supervisor,
+                         std::size_t queue)
+    : service(context.executor),
+      context_(context),
+      supervisor_(supervisor),
+      queue_(context.queues[queue]),
+      checked_(context.executor) {}
+
+std::chrono::milliseconds pause_watch::interval() const {
+    const std::chrono::milliseconds chosen = context_.options.pause_check_interval;
+    const auto usual = is_paused() ? std::min(chosen, pause_check_default) : chosen;
+    return is_announced_ ? std::max<std::chrono::milliseconds>(usual, announced_interval) : usual;
+}
+
+void pause_watch::set_announced(bool is_announced) {
+    if (std::exchange(is_announced_, is_announced) != is_announced) // waking ends a backoff
+        wake();
+}
+
+/// An idle worker reads the marker on its main connection, so its task waits only for a moment.
+void pause_watch::on_delivery() {
+    if (is_forbidden_ || borrows_channel_ || is_fresh() || is_stopped())
+        return;
+    if (clock::now() >= expires_at() || context_.over.may_use_main())
+        context_.intake.call(&scheduler::await_pause_check, queue_.number);
+    if (!std::exchange(is_wanted_, true))
+        wake();
+}
+
+asio::awaitable<void> pause_watch::run() {
+    scheduling::backoff backoff = make_read_backoff();
+    is_wanted_ = is_wanted_ || context_.over.is_short_of_channels(); // to see whether one is left
+    while (!is_stopped()) {
+        // A channel cannot be borrowed while a task waits on it, so then the check comes first.
+        const bool polls = is_paused() || borrows_channel_;
+        if (!context_.outages.is_connected() || (!is_wanted_ && !polls) || is_checking_) {
+            co_await sleep();
+        } else if (!is_wanted_ && is_fresh()) {
+            co_await sleep_until(refresh_at());
+        } else {
+            co_await check(true);
+            if (is_wanted_)
+                co_await sleep_for(backoff.next());
+            else
+                backoff.reset();
+        }
+    }
+}
+
+asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
+    while (is_checking_)
+        co_await checked_.wait();
+    is_checking_ = true;
+    const bool is_read = co_await read();
+    borrows_channel_ =
+        !is_read && context_.over.control().lacks_channel() && may_borrow_channel && !is_paused();
+    if (borrows_channel_) {
+        if (queue_.pause_problem.empty()) // the tasks that are here must leave their channels
+            context_.intake.call(&scheduler::set_paused, queue_.number, false);
+        const std::function<asio::awaitable<void>()> use = [this] {
+            return read_on_lent_channel();
+        };
+        co_await context_.intake.lend_channel(use);
+    } else if (!is_read) {
+        on_unreadable();
+    }
+    is_checking_ = false;
+    checked_.now();
+    wake();
+}
+
+/// The worker takes no tasks meanwhile.
+asio::awaitable<void> pause_watch::read_on_lent_channel() {
+    for (scheduling::backoff backoff = make_read_backoff(); !is_stopped();) {
+        const bool is_read = co_await read();
+        if (is_read)
+            break;
+        on_unreadable();
+        co_await sleep_for(backoff.next());
+    }
+}
+
+/// Passes the answer to the scheduler. Returns false if there is none.
+asio::awaitable<bool> pause_watch::read() {
+    // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
+    bool has_marker = is_paused();
+    try {
+        const side_channel on = co_await context_.over.open_side_channel();
+        has_marker = co_await read_pause(on, queue_.name);
+        is_forbidden_ = false;
+    } catch (const error& fault) {
+        obstacle_ = advise(fault, queue_.context).problem;
+        context_.log.detail(
+            fmt::format("cannot check whether '{}' is paused: {}", queue_.name, obstacle_));
+        is_forbidden_ = fault.code() == reply_code::access_refused;
+        if (!is_forbidden_)
+            co_return false;
+    }
+    read_at_ = clock::now();
+    if (has_marker && !is_paused()) {
+        context_.intake.call(&scheduler::await_pause_check, queue_.number);
+        co_await supervisor_.complete_traits(queue_.number); // before its consumers are cancelled
+        context_.log.info(fmt::format("queue '{}' is paused; to resume it: taskwire resume {}",
+                                      queue_.name, shell_operands({queue_.name})));
+        supervisor_.warn_of_unknown_traits(queue_.number);
+    } else if (!has_marker && is_paused()) {
+        if (context_.over.is_short_of_channels())
+            co_await context_.over.await_closed_channels();
+        context_.log.info(fmt::format("queue '{}' has been resumed", queue_.name));
+    } else if (!has_marker && !queue_.pause_problem.empty()) {
+        context_.log.info(fmt::format("queue '{}' is not paused", queue_.name));
+    }
+    is_wanted_ = has_failed_ = false;
+    queue_.pause_problem.clear();
+    context_.intake.call(&scheduler::set_paused, queue_.number, has_marker);
+    co_return true;
+}
+
+/// One failure is not reported, because it is usually a lost connection.
+void pause_watch::on_unreadable() {
+    context_.intake.call(&scheduler::await_pause_check, queue_.number);
+    const bool is_repeated = std::exchange(has_failed_, true);
+    is_wanted_ = true;
+    if (!is_repeated || is_stopped() || !queue_.pause_problem.empty())
+        return;
+    queue_.pause_problem = fmt::format("cannot check whether queue '{}' is paused", queue_.name);
+    context_.log.warning(
+        fmt::format("{}, so its tasks wait: {}; trying again", queue_.pause_problem, obstacle_));
+}
+
+} // namespace taskwire::tools::worker

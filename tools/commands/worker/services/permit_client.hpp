@@ -1,0 +1,93 @@
+#pragma once
+
+#include <commands/worker/connections.hpp>
+#include <commands/worker/scheduler/permit_pool.hpp>
+#include <common/io/wake_up.hpp>
+#include <common/task_format/limit_queues.hpp>
+
+#include <taskwire/consumer.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Executes the requests of a permit_pool, one at a time. Permits have a connection of their own,
+/// because a request to a queue without a leader closes the connection, and because permits must be
+/// reclaimed sooner than the main connection's backoff allows. It publishes only on the control
+/// connection, so a broker alarm does not block it.
+/// *Lifetimes*: it must outlive its coroutines; the connections are borrowed.
+/// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
+class permit_client {
+  public:
+    struct settings {
+        limit_queues queues;
+        bool records_starts = false;
+        bool must_exist = false;
+        /// The broker has ended a consumer, or the connection is lost.
+        std::function<void(const error&)> on_lost;
+    };
+
+    permit_client(connections& over, settings options);
+
+    /// Opens the channel and declares the queues, ahead of the first request.
+    asio::awaitable<void> prepare();
+    bool is_prepared() const { return is_prepared_; }
+    asio::awaitable<std::uint64_t> execute(scheduling::permit_request request);
+    /// Keeps a permit taken for that many milliseconds, even if the worker exits.
+    asio::awaitable<publish_outcome> publish_record(std::string expiration);
+    /// Call it after a record: publishing does not keep a queue from expiring.
+    asio::awaitable<void> renew_records();
+    /// How many records have not expired.
+    asio::awaitable<std::uint64_t> count_starts();
+    /// Finds out whether the user may record starts. It must be prepared.
+    asio::awaitable<publish_outcome> try_publishing();
+    /// Frees all permits, and ends the request in flight.
+    void close();
+
+    const std::string& queue() const { return options_.queues.permits.name(); }
+    bool uses_main() const { return connection_ && connection_->recovering; }
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    asio::awaitable<void> restore(std::uint64_t permit_count);
+    asio::awaitable<void> connect();
+    asio::awaitable<void> replace_channel();
+    asio::awaitable<consumer> subscribe(std::string name);
+    asio::awaitable<void> declare(planned_queue plan);
+    asio::awaitable<void> renew();
+    asio::awaitable<void> hold(std::uint64_t permit_count);
+    asio::awaitable<void> listen(std::uint64_t number, consumer permit);
+    asio::awaitable<std::uint64_t> count_taken();
+    asio::awaitable<std::uint64_t> peek_at_records();
+    asio::awaitable<std::uint64_t> count_line(bool joins);
+    asio::awaitable<std::uint64_t> call_roll(std::uint64_t taken);
+    asio::awaitable<void> send_series(std::string id, std::uint64_t count);
+    void abandon_roll_call();
+    asio::awaitable<bool> send_numbered(std::string id, std::uint64_t number);
+
+    strand strand_;
+    connection_pool& pool_;
+    control_channel& control_;
+    settings options_;
+    connection_ptr connection_; // null before the first request
+    channel channel_;           // for all requests and consumers
+    bool is_prepared_ = false;  // since the last restore()
+    bool has_consumer_limit_ = false;
+    std::map<std::uint64_t, consumer> permits_; // by a number that grows
+    std::uint64_t last_number_ = 0;
+    consumer place_in_line_;
+    std::uint64_t consumer_count_ = 0; // of all workers, at the last count
+    clock::time_point renew_records_at_ = {};
+
+    std::string roll_call_id_;         // "" unless a roll call is under way and undisturbed
+    std::vector<std::uint64_t> heard_; // its messages that the newest consumer has got
+    wake_up has_heard_;
+};
+
+} // namespace taskwire::tools::worker

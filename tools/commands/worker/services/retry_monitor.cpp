@@ -1,0 +1,201 @@
+#include <commands/worker/services/retry_monitor.hpp>
+
+#include <queues/broker/advice.hpp>
+#include <queues/broker/related_queues.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+/// From its expiry in the retry queue until a task is ready in its queue: some milliseconds, unless
+/// the broker is busy.
+constexpr std::chrono::seconds move_time_max{1};
+constexpr std::chrono::seconds check_interval_max{60};
+constexpr std::chrono::seconds check_interval_min{1};
+constexpr std::chrono::milliseconds check_lead{500};
+/// A run that waits for tasks in such a retry queue says so.
+constexpr std::chrono::seconds long_wait{10};
+/// How often a retry queue is renewed. One with tasks seldom, and never at once: up to RabbitMQ 4.2
+/// that counts as a failed delivery of the first one, and 20 of them, also by many short runs, end
+/// its wait.
+constexpr std::chrono::minutes renewal_if_empty{1};
+constexpr std::chrono::hours renewal_if_used{12};
+
+} // namespace
+
+retry_monitor::retry_monitor(const strand& executor, queue_counter& counter,
+                             const connection_watch& outages, reporter& log, std::string queue,
+                             std::vector<std::chrono::milliseconds> delays)
+    : service(executor),
+      counter_(counter),
+      outages_(outages),
+      log_(log),
+      queue_(std::move(queue)),
+      delays_(std::move(delays)) {}
+
+retry_monitor::retry_queue& retry_monitor::entry_for(const std::string& name) {
+    if (const auto known = std::ranges::find(queues_, name, &retry_queue::name);
+        known != queues_.end())
+        return *known;
+    const std::chrono::milliseconds time{std::stoll(name.substr(name.rfind('.') + 1))};
+    return queues_.emplace_back(retry_queue{time, name});
+}
+
+std::vector<std::string> retry_monitor::known_queues() const {
+    std::vector<std::string> names;
+    for (const retry_queue& each : queues_)
+        if (!each.is_missing)
+            names.push_back(each.name);
+    return names;
+}
+
+void retry_monitor::forget(const std::string& name) {
+    entry_for(name).is_missing = true;
+    on_missing(name);
+}
+
+asio::awaitable<void> retry_monitor::run() {
+    while (!is_stopped() && !is_forbidden_) {
+        check_at_ = next_check_at();
+        while (!is_stopped() && clock::now() < check_at_)
+            co_await sleep_until(check_at_);
+        if (!is_stopped() && outages_.is_connected())
+            co_await check();
+    }
+}
+
+void retry_monitor::on_retry(const std::string& name, std::chrono::milliseconds at_least) {
+    const auto now = clock::now();
+    retry_queue& used = entry_for(name);
+    used.is_missing = false;
+    used.due_times.insert(now + at_least);
+    // A longer wait is seen in the queue itself.
+    const auto unseen = std::min<std::chrono::milliseconds>(used.time, move_time_max);
+    moving_until_ = std::max(moving_until_, now + unseen + move_time_max);
+    if (now + at_least < check_at_) { // that check would be too late
+        check_at_ = std::min(check_at_, next_check_at());
+        wake();
+    }
+}
+
+asio::awaitable<bool> retry_monitor::is_empty(retry_queue& which) {
+    const queue_answer answer = co_await counter_.survey(which.name);
+    if (const auto* none = std::get_if<no_count>(&answer)) {
+        if (++which.failure_count == 2 && !counter_.lacks_connection()) {
+            log_.warning(fmt::format("cannot check whether tasks are waiting in '{}': {}",
+                                     which.name, none->why));
+        }
+        co_return false;
+    }
+    which.failure_count = 0;
+    const auto* counts = std::get_if<queue_counts>(&answer);
+    which.is_missing = counts == nullptr;
+    const auto now = clock::now();
+    if (counts == nullptr) {
+        on_missing(which.name);
+        co_return true;
+    }
+    which.due_times.erase(which.due_times.begin(), which.due_times.upper_bound(now));
+    co_await renew(which, counts->ready > 0);
+    if (counts->ready > 0) {
+        moving_until_ = std::max(moving_until_, now + move_time_max);
+        co_return false;
+    }
+    co_return true;
+}
+
+/// An `expires` policy deletes a retry queue with its tasks. Consumers and basic.get put that off,
+/// publishers do not. Source: rabbit_fifo, is_expired().
+asio::awaitable<void> retry_monitor::renew(retry_queue& which, bool has_tasks) {
+    const auto now = clock::now();
+    const std::chrono::milliseconds pause = has_tasks ? renewal_if_used : renewal_if_empty;
+    if (has_tasks && !which.renewed_at)
+        which.renewed_at = now;
+    if (!may_renew_ || (which.renewed_at && now - *which.renewed_at < pause))
+        co_return;
+    which.renewed_at = now;
+    try {
+        co_await counter_.renew(which.name);
+    } catch (const error& fault) {
+        may_renew_ = fault.code() != reply_code::access_refused;
+    }
+}
+
+void retry_monitor::on_missing(const std::string& name) {
+    retry_queue& which = entry_for(name);
+    const auto count =
+        std::distance(which.due_times.upper_bound(clock::now()), which.due_times.end());
+    which.due_times.clear();
+    if (count == 0)
+        return;
+    has_lost_tasks_ = true;
+    log_.error(fmt::format("{} that waited in '{}' {} lost: that queue was deleted, by a user or "
+                           "by a policy with 'expires'",
+                           count == 1 ? "a task" : fmt::format("{} tasks", count), which.name,
+                           count == 1 ? "is" : "are"),
+               "this policy keeps it from expiring: " + policy_);
+}
+
+asio::awaitable<void> retry_monitor::find_other_queues() {
+    const broker_version version = co_await counter_.version();
+    const std::vector<std::string> names = retry_queues_of(queue_, delays_, version);
+    const queue_answers found = co_await counter_.survey_side_by_side(names);
+    for (const std::string& name : names)
+        if (!is_missing_in(found, name))
+            entry_for(name);
+    has_searched_ = true;
+}
+
+/// It searches for other queues only once, and so as late as it can.
+asio::awaitable<bool> retry_monitor::are_empty() {
+    for (std::size_t at = 0;; ++at) {
+        if (at == queues_.size() && !has_searched_)
+            co_await find_other_queues();
+        if (at == queues_.size())
+            co_return !may_be_moving();
+        retry_queue& each = *std::next(queues_.begin(), static_cast<std::ptrdiff_t>(at));
+        if (each.is_missing)
+            continue;
+        const bool has_none = co_await is_empty(each);
+        if (has_none)
+            continue;
+        if (each.failure_count == 0 && each.time >= long_wait)
+            log_.warning_once(
+                fmt::format("the queue is empty; waiting for the delayed tasks and retries in "
+                            "'{}'; --exit-when-idle would not wait for them",
+                            each.name));
+        co_return false;
+    }
+}
+
+/// Shortly before a task is due, because later nobody can tell whether it was lost. A queue that
+/// does not answer is checked seldom, because each try can cost the control connection.
+retry_monitor::clock::time_point retry_monitor::next_check_at() const {
+    const auto now = clock::now();
+    auto next = now + check_interval_max;
+    if (std::ranges::any_of(queues_,
+                            [](const retry_queue& each) { return each.failure_count > 1; }))
+        return next;
+    for (const retry_queue& each : queues_)
+        if (!each.due_times.empty())
+            next = std::min(next, *each.due_times.begin() - check_lead);
+    return std::max(next, now + check_interval_min);
+}
+
+asio::awaitable<void> retry_monitor::check() {
+    try {
+        for (retry_queue& each : queues_)
+            if (!each.is_missing && !(is_stopped() && each.due_times.empty()))
+                co_await is_empty(each);
+    } catch (const error& refusal) {
+        log_.detail(fmt::format("cannot check the retry queues: {}", refusal.what()));
+        is_forbidden_ = true;
+    }
+}
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <commands/worker/services/queue_counter.hpp>
+#include <commands/worker/services/service.hpp>
+#include <common/console/reporter.hpp>
+#include <queues/broker/connection_watch.hpp>
+
+#include <chrono>
+#include <list>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools::worker {
+
+/// Watches the retry queues of one work queue. It keeps them from expiring, and reports if one is
+/// deleted with tasks of this worker.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class retry_monitor : public service {
+  public:
+    retry_monitor(const strand& executor, queue_counter& counter, const connection_watch& outages,
+                  reporter& log, std::string queue, std::vector<std::chrono::milliseconds> delays);
+
+    /// `command` sets a policy under which no task is lost.
+    void set_policy(std::string command) { policy_ = std::move(command); }
+
+    asio::awaitable<void> run();
+    /// Asks only about queues that were seen or used, because the broker logs a missing one as an
+    /// error. After the stop, only those with tasks of this worker matter.
+    asio::awaitable<void> check();
+
+    /// That retry queue has confirmed a task of this worker, which waits for `at_least` so long.
+    void on_retry(const std::string& name, std::chrono::milliseconds at_least);
+    /// That retry queue has been deleted.
+    void on_missing(const std::string& name);
+
+    /// True if a task may be on its way back: for a moment the broker shows it in neither queue.
+    bool may_be_moving() const { return clock::now() < moving_until_; }
+    /// True if no task waits in a retry queue or is on its way back. *Errors*: throws
+    /// taskwire::error.
+    asio::awaitable<bool> are_empty();
+    /// True if tasks of this worker have vanished while they waited.
+    bool has_lost_tasks() const { return has_lost_tasks_; }
+
+    /// The retry queues that this worker has used or seen.
+    std::vector<std::string> known_queues() const;
+    /// Like on_missing(), and the queue is not asked about until it is used again.
+    void forget(const std::string& name);
+
+  private:
+    struct retry_queue {
+        std::chrono::milliseconds time;
+        std::string name;
+        std::multiset<clock::time_point> due_times = {}; // of this worker's tasks
+        bool is_missing = false;
+        std::optional<clock::time_point> renewed_at = {};
+        int failure_count = 0; // of consecutive checks
+    };
+
+    clock::time_point next_check_at() const;
+    asio::awaitable<bool> is_empty(retry_queue& which);
+    asio::awaitable<void> renew(retry_queue& which, bool has_tasks);
+    retry_queue& entry_for(const std::string& name);
+    asio::awaitable<void> find_other_queues();
+
+    queue_counter& counter_;
+    const connection_watch& outages_;
+    reporter& log_;
+    std::string queue_;
+    std::vector<std::chrono::milliseconds> delays_;
+    std::string policy_;
+    std::list<retry_queue> queues_; // it grows while coroutines go through it
+    clock::time_point check_at_ = {};
+    clock::time_point moving_until_ = {};
+    bool has_searched_ = false;
+    bool has_lost_tasks_ = false;
+    bool is_forbidden_ = false; // to check at all
+    bool may_renew_ = true;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,75 @@
+#pragma once
+
+#include <commands/worker/report/monitor.hpp>
+#include <commands/worker/services/pause_watch.hpp>
+#include <commands/worker/services/roll_call_probe.hpp>
+#include <commands/worker/services/service.hpp>
+#include <commands/worker/services/service_context.hpp>
+
+#include <cstddef>
+#include <deque>
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Answers the roll calls of one queue. It listens on the main connection, and publishes its
+/// answers on the control connection. While the node of QUEUE.roll-call is down, it listens on the
+/// standby queue; see status::roll_call_locator for the other side.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class roll_call_responder : public service {
+  public:
+    /// `id` identifies the worker in its answers.
+    roll_call_responder(const service_context& context, pause_watch& pause, const monitor& reports,
+                        std::size_t queue, std::string id);
+
+    asio::awaitable<void> run();
+    /// It has to run beside this service.
+    roll_call_probe& probe() { return probe_; }
+    /// Returns when it listens or has failed to, but at `deadline` at the latest.
+    asio::awaitable<void> await_first_try(clock::time_point deadline);
+    /// Call it when the connection is lost. The client would restore this consumer with those of
+    /// the tasks, and a silent queue would hold that up.
+    void stop_listening();
+    void set_channel_allowed(bool is_allowed);
+    /// Deletes its queue to make room for another. Returns false if it has none.
+    /// *Errors*: throws taskwire::error.
+    asio::awaitable<bool> give_up_queue();
+
+  private:
+    struct open_question {
+        delivery message;
+        std::optional<cancel_progress> cancel;
+    };
+
+    asio::awaitable<void> listen();
+    asio::awaitable<void> choose_queue();
+    asio::awaitable<void> declare_queue(std::chrono::milliseconds time_max);
+    void on_failure(const error& fault);
+    void leave_standby_queue();
+    asio::awaitable<void> answer(delivery question);
+    asio::awaitable<void> send_answers();
+    asio::awaitable<void> delete_if_unused();
+    bool may_listen() const { return !is_stopped() && !has_given_up_ && is_channel_allowed_; }
+    bool is_on_standby() const { return address_ != roll_call_queue_of(queue_.name); }
+    bool must_return() const { return is_on_standby() && !probe_.is_waiting(); }
+    void on_tried();
+
+    const service_context& context_;
+    pause_watch& pause_;
+    const monitor& reports_;
+    const work_queue& queue_;
+    std::string id_;
+    roll_call_probe probe_;
+    std::string address_; // the queue that it listens on, or tries to
+    consumer questions_;
+    std::deque<open_question> unanswered_; // send_answers() runs while there are any
+    wake_up tried_;
+    bool has_tried_ = false;
+    bool has_listened_ = false;
+    bool has_unused_queue_ = false; // it has declared the queue, but not consumed from it
+    bool has_given_up_ = false;
+    bool is_channel_allowed_ = true;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,260 @@
+#include <commands/worker/services/shared_limit.hpp>
+
+#include <common/units/duration.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <taskwire/printable.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::worker {
+
+namespace {
+
+constexpr std::chrono::seconds record_wait_max{2};
+constexpr std::chrono::seconds record_check_interval{1};
+constexpr std::chrono::seconds record_retry_pause{5};
+
+} // namespace
+
+shared_limit::shared_limit(const service_context& context, scheduling::permit_pool& pool,
+                           std::function<void(const advice&)> on_fatal)
+    : service(context.executor),
+      context_(context),
+      pool_(pool),
+      on_fatal_(std::move(on_fatal)),
+      client_(context.over,
+              {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
+               .records_starts = pool.limit().records_starts(),
+               .must_exist = context.options.shared.must_exist,
+               .on_lost = [this](const error& fault) { on_failure(fault); }}),
+      recorded_(context.executor),
+      record_pause_(context.executor) {}
+
+std::string_view shared_limit::option() const {
+    return pool_.limit().is_rate() ? "--shared-rate" : "--shared-jobs";
+}
+
+std::string shared_limit::setting() const {
+    return fmt::format("{} {}", option(),
+                       pool_.limit().is_rate() ? context_.options.shared_rate_text
+                                               : std::to_string(pool_.limit().count));
+}
+
+asio::awaitable<void> shared_limit::prepare() {
+    try {
+        co_await client_.prepare();
+    } catch (const error& fault) {
+        if (fault.code() == errc::cancelled) // by a stop
+            throw;
+        on_failure(fault);
+    }
+}
+
+asio::awaitable<void> shared_limit::run() {
+    if (pool_.limit().records_starts())
+        asio::co_spawn(context_.executor, keep_records(), escalate);
+    while (!is_stopped()) {
+        const auto request = pool_.next_request(clock::now());
+        if (!request) {
+            wakes_at_ = pool_.request_at();
+            co_await sleep_until(wakes_at_);
+            continue;
+        }
+        try {
+            const std::uint64_t answer = co_await client_.execute(*request);
+            if (is_stopped())
+                break;
+            pool_.on_answer(answer, clock::now());
+            if (request->type == scheduling::permit_request::kind::restore)
+                on_restored();
+            context_.intake.call(&scheduling::scheduler::on_deadline);
+        } catch (const error& fault) {
+            on_failure(fault);
+        }
+    }
+}
+
+void shared_limit::on_scheduled() {
+    if (pool_.request_at() < wakes_at_)
+        wake();
+    if (std::exchange(occupied_until_, pool_.occupied_until()) != pool_.occupied_until())
+        record_pause_.now();
+    if (!is_reached() || std::exchange(has_waited_, true))
+        return;
+    const std::string& name = context_.options.limit_name;
+    std::string text =
+        fmt::format("{} of '{}' is reached; tasks wait in the queue", setting(), name);
+    if (pool_.limit().records_starts())
+        text += fmt::format(
+            " until an earlier start expires, which takes up to {} unless the rate was slower then",
+            format_duration(std::chrono::floor<std::chrono::milliseconds>(pool_.limit().period)));
+    context_.log.info(text);
+}
+
+// --- the record of a start, which holds a slow rate after this worker has exited
+
+asio::awaitable<void> shared_limit::check_permission() {
+    if (!pool_.limit().records_starts() || !client_.is_prepared())
+        co_return;
+    try {
+        const publish_outcome outcome = co_await client_.try_publishing();
+        fail_if_forbidden(outcome);
+    } catch (const error& fault) {
+        context_.log.detail(
+            fmt::format("cannot check the permission to publish: {}", fault.what()));
+    }
+    co_await context_.over.control().disconnect(); // an alarm may have blocked it now
+}
+
+void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
+    if (outcome.code() != reply_code::access_refused)
+        return;
+    const advice reason = advise(outcome.code(), outcome.text(), context_.queues.front().context);
+    on_fatal_(
+        {fmt::format("cannot record starts for {}: {}", setting(), reason.problem),
+         "a rate below 55/m or with --shared-burst needs the write permission on 'amq.default'",
+         reason.code});
+}
+
+asio::awaitable<void> shared_limit::keep_records() {
+    while (!is_stopped()) {
+        const clock::time_point until = pool_.unrecorded_until(clock::now());
+        if (until != scheduling::never) {
+            const bool is_recorded = co_await record_start(until);
+            if (!is_recorded && !is_stopped())
+                co_await record_pause_.wait_for(record_retry_pause);
+        } else if (clock::now() >= pool_.occupied_until()) {
+            co_await record_pause_.wait();
+        } else {
+            co_await record_pause_.wait_for(record_check_interval);
+            if (!has_unrecorded_start() && problem_.empty() && !is_stopped())
+                co_await check_record(pool_.occupied_until());
+        }
+    }
+}
+
+asio::awaitable<bool> shared_limit::record_start(clock::time_point until) {
+    std::string obstacle;
+    try {
+        const auto left = std::max<clock::duration>(until - clock::now(), {});
+        const std::string expiration =
+            std::to_string(std::chrono::ceil<std::chrono::milliseconds>(left).count());
+        const publish_outcome outcome = co_await client_.publish_record(expiration);
+        if (outcome.confirmed())
+            co_await client_.renew_records();
+        if (outcome.confirmed() && !is_stopped()) {
+            pool_.on_recorded(until);
+            recorded_.now();
+            context_.intake.call(&scheduling::scheduler::on_deadline);
+            co_return true;
+        }
+        fail_if_forbidden(outcome);
+        obstacle = outcome.text();
+    } catch (const error& fault) {
+        obstacle = explain(fault).problem;
+    }
+    if (!is_stopped())
+        context_.log.warning_once(
+            fmt::format("cannot record a start for --shared-rate, so the next "
+                        "task can start early if this worker exits: {}",
+                        obstacle));
+    co_return false;
+}
+
+/// AMQP does not show policies, so only a record that goes early reveals a message-ttl.
+asio::awaitable<void> shared_limit::check_record(clock::time_point until) {
+    try {
+        const std::uint64_t count = co_await client_.count_starts();
+        if (count > 0 || is_stopped() || clock::now() + record_check_interval >= until)
+            co_return;
+    } catch (const error&) { // run() gets it too, on the same channel
+        co_return;
+    }
+    context_.log.warning_once(
+        fmt::format("the broker has dropped the record of a start early, so {} can be exceeded; "
+                    "exempt '{}' from message-ttl policies",
+                    setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
+    co_await record_start(until);
+}
+
+// --- the end
+
+asio::awaitable<void> shared_limit::await_last_start() {
+    if (!pool_.limit().records_starts())
+        co_await recorded_.wait_until(pool_.occupied_until());
+    for (bool has_progressed = true; has_progressed && has_unrecorded_start();) {
+        const clock::time_point oldest = pool_.unrecorded_until(clock::now());
+        const clock::time_point deadline = std::min(oldest, clock::now() + record_wait_max);
+        co_await recorded_.wait_until(deadline);
+        has_progressed = clock::now() < deadline;
+    }
+    if (has_unrecorded_start())
+        context_.log.warning(fmt::format("the broker has not confirmed the record of the last "
+                                         "start, so the next task can exceed {}",
+                                         setting()));
+}
+
+void shared_limit::close() {
+    record_pause_.now();
+    client_.close();
+}
+
+// --- trouble
+
+void shared_limit::on_restored() {
+    has_worked_ = true;
+    problem_.clear();
+    if (client_.uses_main())
+        context_.log.warning_once(fmt::format(
+            "the broker refuses a connection for {}, so the worker uses its first; the limit "
+            "can now be exceeded after a broker restart",
+            option()));
+    if (std::exchange(is_reported_, false))
+        context_.log.info(fmt::format("{} can be checked again", option()));
+}
+
+void shared_limit::on_main_lost(const error& cause) {
+    if (client_.uses_main())
+        on_failure(cause);
+}
+
+void shared_limit::on_failure(const error& fault) {
+    if (is_stopped())
+        return;
+    pool_.on_failure(clock::now());
+    context_.over.make_room(fault);
+    const advice reason = explain(fault);
+    problem_ = fmt::format("cannot check {}: {}", option(), reason.problem);
+    const bool is_lasting =
+        (is_channel_error(fault) && !is_away(fault)) || fault.code() == errc::channels_exhausted;
+    if (!has_worked_ && is_lasting)
+        on_fatal_({problem_, reason.remedy, reason.code});
+    else if (!std::exchange(is_reported_, true))
+        context_.log.warning(problem_ + "; no task starts until that works again");
+    context_.intake.call(&scheduling::scheduler::on_deadline);
+}
+
+advice shared_limit::explain(const error& fault) const {
+    advice_context about = context_.queues.front().context;
+    if (fault.code() != reply_code::precondition_failed) // at a queue limit, prune the work queue
+        about.queue = client_.queue();
+    advice result = advise(fault, about);
+    if (!is_channel_error(fault) || fault.reason() == nullptr)
+        return result;
+    result.problem = printable(fault.reason()->text); // it says which of the queues
+    if (fault.code() == reply_code::access_refused)
+        result.remedy = fmt::format("the user needs the configure and read permissions on the "
+                                    "queues whose names start with '{}'",
+                                    about.queue);
+    else if (fault.code() == reply_code::not_found)
+        result.remedy = "remove --must-exist, or create the queues that taskwire topology lists";
+    else if (kind_of(fault) == refusal_kind::different_queue)
+        result.remedy = "delete that queue if nothing else uses it, or give another --shared-limit";
+    return result;
+}
+
+} // namespace taskwire::tools::worker

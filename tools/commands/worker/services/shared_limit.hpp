@@ -1,0 +1,70 @@
+#pragma once
+
+#include <commands/worker/scheduler/permit_pool.hpp>
+#include <commands/worker/services/permit_client.hpp>
+#include <commands/worker/services/service.hpp>
+#include <commands/worker/services/service_context.hpp>
+
+#include <functional>
+#include <string>
+
+namespace taskwire::tools::worker {
+
+/// Serves --shared-jobs or --shared-rate: it passes the requests of the scheduler's permit_pool to
+/// the broker, and reports trouble. While the broker does not answer, no task starts.
+/// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class shared_limit : public service {
+  public:
+    shared_limit(const service_context& context, scheduling::permit_pool& pool,
+                 std::function<void(const advice&)> on_fatal);
+
+    /// Opens its channel, before optional ones can use up a limit.
+    asio::awaitable<void> prepare();
+    /// Before the worker takes tasks: it fails if the user may not record starts.
+    asio::awaitable<void> check_permission();
+    asio::awaitable<void> run();
+    void on_main_lost(const error& cause);
+    /// Call it whenever the scheduler has had an input.
+    void on_scheduled();
+    /// The broker was down when the worker started, so others may still have to reclaim permits.
+    void on_early_outage() { pool_.on_failure(clock::now()); }
+    /// Waits until an exit lets no other worker start too early, but two seconds at most for a
+    /// record.
+    asio::awaitable<void> await_last_start();
+    void close();
+
+    /// Why the worker cannot know whether it is within the limit; "" if it can.
+    const std::string& problem() const { return problem_; }
+    bool is_reached() const { return pool_.is_reached(); }
+    /// Such as "--shared-rate 5/s".
+    std::string setting() const;
+
+  private:
+    std::string_view option() const;
+    void on_restored();
+    void on_failure(const error& fault);
+    advice explain(const error& fault) const;
+    asio::awaitable<void> keep_records();
+    bool has_unrecorded_start() const {
+        return pool_.unrecorded_until(clock::now()) != scheduling::never;
+    }
+    asio::awaitable<bool> record_start(clock::time_point until);
+    asio::awaitable<void> check_record(clock::time_point until);
+    void fail_if_forbidden(const publish_outcome& outcome);
+
+    const service_context& context_;
+    scheduling::permit_pool& pool_;
+    std::function<void(const advice&)> on_fatal_;
+    permit_client client_;
+    clock::time_point wakes_at_ = {};
+    clock::time_point occupied_until_ = {}; // at the last on_scheduled()
+    wake_up recorded_;
+    wake_up record_pause_;
+    std::string problem_;
+    bool is_reported_ = false; // that problem
+    bool has_worked_ = false;
+    bool has_waited_ = false;
+};
+
+} // namespace taskwire::tools::worker

@@ -1,0 +1,38 @@
+#include <common/cli/option.hpp>
+
+#include <cctype>
+
+namespace taskwire::tools {
+
+std::string option::short_help() const {
+    return std::string(summary) + (value.usual.empty() ? "" : " (default: " + value.usual + ")");
+}
+
+std::string option::long_help() const {
+    return details.empty() ? short_help() : short_help() + ". " + std::string(details);
+}
+
+std::vector<const option*> command_table::options() const {
+    std::vector<const option*> result;
+    for (const option_group& group : groups)
+        for (const option& each : group.options)
+            result.push_back(&each);
+    return result;
+}
+
+const option* command_table::find(std::string_view typed) const {
+    for (const option_group& group : groups)
+        for (const option& each : group.options)
+            if (typed.starts_with("--") ? each.names.ends_with(typed) : each.short_name() == typed)
+                return &each;
+    return nullptr;
+}
+
+std::string environment_name(const option& of) {
+    std::string result = "TASKWIRE";
+    for (const char c : of.long_name().substr(1))
+        result += c == '-' ? '_' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+    return result;
+}
+
+} // namespace taskwire::tools

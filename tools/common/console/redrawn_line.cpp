@@ -1,0 +1,65 @@
+#include <common/console/redrawn_line.hpp>
+
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+constexpr std::string_view erase_sequence = "\r\x1b[K";
+
+} // namespace
+
+void redrawn_line::share_terminal_with(output& other) {
+    other.before_write([this] { erase(); });
+    other.after_write([this](std::string_view bytes) { is_mid_line_ = !bytes.ends_with('\n'); });
+}
+
+/// While messages are unread there is no update: its numbers would be old when they are read.
+bool redrawn_line::due(clock::time_point now) const {
+    return enabled_ && to_.pending() == 0 && (!ever_drawn_ || now - drawn_at_ >= interval);
+}
+
+void redrawn_line::update(std::string_view line, clock::time_point now) {
+    if (!due(now))
+        return;
+    ever_drawn_ = true;
+    drawn_at_ = now;
+    shown_ = line;
+    write(std::string(erase_sequence) + shown_);
+}
+
+void redrawn_line::print(std::string_view text) {
+    if (to_.pending() > 0) // text may be dropped, and the notice must not follow the drawn line
+        erase();
+    if (shown_.empty()) {
+        write(text);
+        return;
+    }
+    // In one write, so that the terminal never shows the state in between.
+    write(std::string(erase_sequence) + std::string(text) + shown_);
+}
+
+void redrawn_line::forward(std::string_view bytes) {
+    if (!enabled_)
+        to_.forward(bytes);
+    else if (bytes.ends_with('\n'))
+        print(bytes);
+    else
+        print(std::string(bytes) + "\n");
+}
+
+void redrawn_line::erase() {
+    if (!shown_.empty()) {
+        shown_.clear();
+        to_.control(erase_sequence);
+    }
+}
+
+void redrawn_line::write(std::string_view text) {
+    if (std::exchange(is_mid_line_, false))
+        to_.control("\n");
+    to_.print(text);
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,65 @@
+#include <common/console/text_table.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// fmt knows which characters take two columns of a terminal: it does not pad them to that width.
+std::size_t columns_of(std::string_view character) {
+    const bool is_wide =
+        character.size() > 1 && fmt::formatted_size("{:2}", character) == character.size();
+    return is_wide ? 2 : 1;
+}
+
+/// fmt pads by columns, so the padding that it adds tells the width.
+std::size_t width_of(const std::string& text) {
+    return 2 * text.size() - fmt::formatted_size("{:{}}", text, text.size());
+}
+
+} // namespace
+
+void cut_to_width(std::string& line, std::size_t width_max) {
+    std::size_t width = 0;
+    for (std::size_t i = 0; i < line.size();) {
+        std::size_t end = i + 1;
+        while (end < line.size() && (static_cast<unsigned char>(line[end]) & 0xC0U) == 0x80U)
+            ++end;
+        width += columns_of(std::string_view(line).substr(i, end - i));
+        if (width > width_max)
+            line.resize(i);
+        i = end;
+    }
+}
+
+std::vector<std::string> align_rows(const std::vector<text_row>& rows,
+                                    std::string_view alignments) {
+    std::vector<std::size_t> widths(alignments.size());
+    for (const text_row& row : rows)
+        for (std::size_t at = 0; at < widths.size(); ++at)
+            widths[at] = std::max(widths[at], width_of(row[at]));
+    std::vector<std::string> lines;
+    for (const text_row& row : rows) {
+        std::string& line = lines.emplace_back();
+        for (std::size_t at = 0; at < widths.size(); ++at)
+            line += alignments[at] == '<' ? fmt::format("{:<{}}  ", row[at], widths[at])
+                                          : fmt::format("{:>{}}  ", row[at], widths[at]);
+        line.erase(line.find_last_not_of(' ') + 1);
+    }
+    return lines;
+}
+
+std::string join_lines(std::vector<std::string> lines, std::size_t width_max) {
+    std::string result;
+    for (std::string& each : lines) {
+        if (width_max != 0)
+            cut_to_width(each, width_max);
+        result.append(each) += '\n';
+    }
+    return result;
+}
+
+} // namespace taskwire::tools

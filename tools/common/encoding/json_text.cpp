@@ -1,0 +1,68 @@
+#include <common/encoding/json_text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+namespace taskwire::tools {
+
+namespace {
+
+std::optional<std::string> dump_if_utf8(std::string_view text) {
+    try {
+        return nlohmann::ordered_json(text).dump();
+    } catch (const nlohmann::ordered_json::type_error&) {
+        return std::nullopt;
+    }
+}
+
+/// nlohmann-json leaves U+007F to U+009F unescaped, but terminals act on them. It also writes \b
+/// and \f, where the tools' output has \u0008 and \u000c.
+void append_with_escaped_controls(std::string& out, std::string_view dumped) {
+    const auto escape = [&out](unsigned code) { out += fmt::format("\\u{:04x}", code); };
+    for (std::size_t at = 0; at < dumped.size(); ++at) {
+        const char first = dumped[at];
+        if (first == '\x7f')
+            escape(0x7f);
+        else if (first != '\\' && first != '\xc2')
+            out += first;
+        else if (const auto second = static_cast<unsigned char>(dumped[++at]); second == 'b')
+            escape('\b');
+        else if (second == 'f')
+            escape('\f');
+        else if (first == '\xc2' && second < 0xa0)
+            escape(second);
+        else
+            out += dumped.substr(at - 1, 2);
+    }
+}
+
+} // namespace
+
+bool is_utf8(std::string_view text) {
+    const auto is_ascii = [](char each) { return static_cast<unsigned char>(each) < 0x80; };
+    return std::ranges::all_of(text, is_ascii) || dump_if_utf8(text).has_value();
+}
+
+/// The text is "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
+std::string explain_json_error(const nlohmann::json::exception& why) {
+    std::string_view what = why.what();
+    what = what.substr(0, what.find("; last read"));
+    const std::size_t dash = what.find(" - ");
+    return dash == std::string_view::npos ? "this number is too large"
+                                          : fmt::format("not JSON: {}", what.substr(dash + 3));
+}
+
+void append_json(std::string& out, const nlohmann::ordered_json& value) {
+    out += value.dump(-1, ' ', true, nlohmann::ordered_json::error_handler_t::replace);
+}
+
+bool append_json_string(std::string& out, std::string_view text) {
+    const auto dumped = dump_if_utf8(text);
+    if (dumped)
+        append_with_escaped_controls(out, *dumped);
+    return dumped.has_value();
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,62 @@
+#include <common/encoding/text.hpp>
+
+namespace taskwire::tools {
+
+namespace {
+
+constexpr std::size_t sample_size = 4096; // of a text whose encoding is in question
+
+/// True if the text starts with two Latin-1 characters in UTF-16, or its first line end is one.
+/// `low` is the offset of the low byte within a code unit.
+bool is_utf16(std::string_view text, std::size_t low) {
+    const auto is_latin1 = [text, low](std::size_t unit) {
+        const std::size_t at = 2 * unit;
+        return at + 2 <= text.size() && text[at + low] != '\0' && text[at + 1 - low] == '\0';
+    };
+    const auto is_line_end = [&](std::size_t unit) {
+        return is_latin1(unit) &&
+               (text[(2 * unit) + low] == '\n' || text[(2 * unit) + low] == '\r');
+    };
+    // Either byte can also be half of another character, as in U+4E0A and U+4E00.
+    const auto is_in_line_end = [&](char byte) {
+        const std::size_t at = text.find(byte);
+        return at != std::string_view::npos && is_line_end(at / 2);
+    };
+    return (is_latin1(0) && is_latin1(1)) || is_in_line_end('\n') || is_in_line_end('\0');
+}
+
+} // namespace
+
+std::string_view detect_utf16(std::string_view text) {
+    if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+        return "UTF-16";
+    text = text.substr(0, sample_size);
+    if (is_utf16(text, 0))
+        return "UTF-16LE";
+    return is_utf16(text, 1) ? "UTF-16BE" : "";
+}
+
+std::string_view trimmed(std::string_view text) {
+    for (bool is_done = false; !is_done;) {
+        is_done = true;
+        for (const std::string_view blank : {" ", "\t", "\r", "\n", "\u00a0"}) {
+            const bool begins = text.starts_with(blank);
+            text.remove_prefix(begins ? blank.size() : 0);
+            const bool ends = text.ends_with(blank);
+            text.remove_suffix(ends ? blank.size() : 0);
+            is_done = is_done && !begins && !ends;
+        }
+    }
+    return text;
+}
+
+std::string_view shortened(std::string_view utf8, std::size_t size_max) {
+    if (utf8.size() <= size_max)
+        return utf8;
+    std::size_t size = size_max;
+    while (size > 0 && (static_cast<unsigned char>(utf8[size]) & 0xC0U) == 0x80U)
+        --size;
+    return utf8.substr(0, size);
+}
+
+} // namespace taskwire::tools

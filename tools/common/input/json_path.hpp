@@ -1,0 +1,68 @@
+#pragma once
+
+#include <common/input/record.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace taskwire::tools {
+
+/// Selects a member of an object, or an element of an array.
+struct json_step {
+    std::string name = {};
+    std::optional<std::size_t> index = {};
+};
+using json_path = std::vector<json_step>;
+
+/// Parses a path such as `.data.items` or `.pages[0]."a.b"`. `.` is the empty path.
+/// *Errors*: returns what is wrong, "" if nothing is.
+std::string parse_json_path(const std::string& text, json_path& out);
+
+/// The text that makes a record the only element of the array at a path.
+struct json_wrapper {
+    std::string before;
+    std::string after;
+};
+json_wrapper wrapper_for(const json_path& path);
+
+/// Finds the array at a path, in each document of a stream. It follows only strings and brackets,
+/// and its memory does not grow with what it skips.
+class json_path_finder {
+  public:
+    explicit json_path_finder(json_path path) : path_(std::move(path)) {}
+
+    /// Takes the next byte. Returns true if it opens the array: the caller then reads the array,
+    /// including its closing bracket. Do not call it again after it has set `fault`.
+    bool take(char next, std::uint64_t line, std::optional<input_fault>& fault);
+
+    bool is_in_document() const { return depth_ > 0; }
+    std::uint64_t document_line() const { return document_line_; }
+
+  private:
+    bool start_selected_value(char next, std::optional<input_fault>& fault);
+    void take_name();
+    input_fault describe_missing() const;
+
+    json_path path_;
+    std::size_t depth_ = 0;
+    std::size_t matched_ = 0; // the open objects and arrays that are on the path
+    std::size_t index_ = 0;   // of the current element in the innermost of those
+    std::string other_names_; // in it, for an error
+    std::string string_;      // the start of the last one, as it is written
+    std::uint64_t document_line_ = 0;
+    bool is_selected_ = false; // the next value is on the path
+    bool is_found_ = false;    // in this document
+    bool is_in_string_ = false;
+    bool is_escaped_ = false;
+};
+
+constexpr bool is_json_space(char each) {
+    return each == ' ' || each == '\n' || each == '\r' || each == '\t';
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,281 @@
+#include <common/input/json_task.hpp>
+
+#include <common/cli/nearest_name.hpp>
+#include <common/cli/option_value.hpp>
+#include <common/encoding/base64.hpp>
+#include <common/encoding/text.hpp>
+#include <common/input/original_values.hpp>
+#include <common/input/task_times.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/message_copy.hpp>
+#include <common/task_format/task_line.hpp>
+#include <common/units/duration.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+enum class field_use { body, text, headers, priority, timestamp, expiration, start, key, none };
+
+struct known_field {
+    std::string_view name;
+    field_use use = field_use::none;
+    std::optional<std::string_view> spec::basic::properties::* property = nullptr;
+};
+
+constexpr known_field known_fields[] = {
+    {"body", field_use::body},
+    {"body_base64", field_use::body},
+    {"id", field_use::text, &spec::basic::properties::message_id},
+    {"type", field_use::text, &spec::basic::properties::type},
+    {"content_type", field_use::text, &spec::basic::properties::content_type},
+    {"content_encoding", field_use::text, &spec::basic::properties::content_encoding},
+    {"correlation_id", field_use::text, &spec::basic::properties::correlation_id},
+    {"reply_to", field_use::text, &spec::basic::properties::reply_to},
+    {"app_id", field_use::text, &spec::basic::properties::app_id},
+    {"headers", field_use::headers},
+    {"priority", field_use::priority},
+    {"timestamp", field_use::timestamp},
+    {"ttl", field_use::expiration},
+    {"expiration", field_use::expiration},
+    {"delay", field_use::start},
+    {"at", field_use::start},
+    {"routing_key", field_use::key},
+    {"delivery"}, // see restore_originals()
+    // What the worker prints about a task's past.
+    {"user_id"},
+    {"sent_at"},
+    {"failed_at"},
+    {"attempts"},
+    {"exit"},
+    {"error"},
+    {"body_size"}};
+
+constexpr std::size_t shown_name_size_max = 60;
+
+/// The limit if the broker decides. RabbitMQ's default is 128 KiB.
+constexpr std::size_t frame_max_assumed = std::size_t{4} << 20U;
+
+std::string describe_unknown(std::string_view name) {
+    std::vector<std::string> names;
+    for (const known_field& each : known_fields)
+        if (each.use != field_use::none)
+            names.emplace_back(each.name);
+    const std::string meant = nearest_name(name.substr(0, shown_name_size_max), names);
+    return meant.empty() ? R"(no such field; a task's data belong into "body")"
+                         : fmt::format(R"(no such field; did you mean "{}"?)", meant);
+}
+
+/// Has `text` hold a number, too. Data frames write 3.0 for 3 in a column that has gaps.
+std::string make_short_text(json_member& member) {
+    if (member.is_number())
+        member.text =
+            member.source.substr(0, member.source.size() - (member.source.ends_with(".0") ? 2 : 0));
+    else if (!member.is_string())
+        return "must be a string or a number";
+    if (member.text.size() > short_string_size_max)
+        return fmt::format("must not be longer than {} bytes", short_string_size_max);
+    return {};
+}
+
+template <class Number>
+std::string read_whole(std::string_view text, Number& out,
+                       Number max = std::numeric_limits<Number>::max()) {
+    const auto [stop, fault] = std::from_chars(text.begin(), text.end(), out);
+    if (fault != std::errc{} || stop != text.end() || out > max)
+        return fmt::format("must be a whole number from 0 to {}", max);
+    return {};
+}
+
+} // namespace
+
+json_task_reader::json_task_reader(task_defaults defaults, std::uint32_t frame_max)
+    : defaults_(std::move(defaults)), frame_max_(frame_max != 0 ? frame_max : frame_max_assumed) {}
+
+std::optional<line_fault> json_task_reader::read(std::string_view line) {
+    std::optional<line_fault> fault = read_line(line);
+    if (fault && !fault->is_too_large) {
+        fault->is_record =
+            trimmed(line).starts_with('[') ||
+            (!split_fields(line, object_) && object_.find("body") == nullptr &&
+             object_.find("body_base64") == nullptr && object_.find("body_size") == nullptr) ||
+            trimmed(line) == "{";
+    }
+    return fault;
+}
+
+std::optional<line_fault> json_task_reader::read_line(std::string_view line) {
+    if (own_.has_any)
+        own_ = {};
+    has_body_ = false;
+    if (auto fault = split_object(line, frame_max_, object_))
+        return fault;
+    if (const json_member* const delivery = object_.find("delivery"))
+        if (const std::string fault = restore_originals(*delivery); !fault.empty())
+            return line_fault{delivery->at, fmt::format(R"("delivery": {})", fault)};
+    for (json_member& each : object_.members) {
+        const bool is_first = object_.find(each.name) == &each;
+        if (const std::string fault = is_first ? read_member(each) : "is given twice";
+            !fault.empty())
+            return line_fault{
+                each.at,
+                fmt::format(R"("{}": {})", each.name.substr(0, shown_name_size_max), fault)};
+    }
+    return check_whole();
+}
+
+/// Everything else in "delivery" is ignored, whatever its form.
+std::string json_task_reader::restore_originals(const json_member& delivery) {
+    if (!delivery.is_object() || split_object(delivery.source, frame_max_, delivery_))
+        return {};
+    for (const json_member& original : delivery_.members) {
+        if (!original.name.ends_with(original_suffix) || original.source == "null")
+            continue;
+        const auto name = original.name.substr(0, original.name.size() - original_suffix.size());
+        if (json_member* const member = object_.find(name))
+            if (const std::string fault = restore_original(*member, original); !fault.empty())
+                return fmt::format(R"("{}" {})", original.name.substr(0, shown_name_size_max),
+                                   fault);
+    }
+    return {};
+}
+
+std::string json_task_reader::restore_original(json_member& member, const json_member& original) {
+    std::string bytes;
+    if (!original.is_string() || !decode_base64(std::string(original.text), bytes))
+        return "must be a string in base64";
+    if (bytes.size() > frame_max_)
+        return fmt::format("must fit into one frame of {} bytes", frame_max_);
+    if (member.name != "headers") {
+        if (member.is_string() && member.text == printed_text(bytes))
+            member.text = object_.keep(bytes);
+        return {};
+    }
+    table_view fields;
+    if (table_view::parse(bytes, table_depth_max_default, fields))
+        return "must be an AMQP field table";
+    member.fields = object_.keep(restore_fields(member.fields, fields).view());
+    return {};
+}
+
+std::string json_task_reader::read_member(json_member& member) {
+    const auto* const known = std::ranges::find(known_fields, member.name, &known_field::name);
+    if (known == std::end(known_fields))
+        return describe_unknown(member.name);
+    if (known->use == field_use::none || member.source == "null")
+        return {};
+    if (known->use != field_use::body && known->use != field_use::headers)
+        if (std::string fault = make_short_text(member); !fault.empty())
+            return fault;
+    own_.has_any = own_.has_any || known->use != field_use::body;
+    switch (known->use) {
+    case field_use::body:
+        return read_body(member);
+    case field_use::headers:
+        return read_headers(member);
+    case field_use::priority:
+        return read_whole(member.text, own_.properties.priority.emplace());
+    case field_use::timestamp:
+        return read_whole(member.text, own_.properties.timestamp.emplace());
+    case field_use::expiration:
+        return read_expiration(member);
+    case field_use::start:
+        return read_start(member);
+    case field_use::key:
+        return read_routing_key(member);
+    case field_use::text:
+        own_.properties.*known->property = member.text;
+        break;
+    case field_use::none:
+        break;
+    }
+    return {};
+}
+
+std::string json_task_reader::read_body(const json_member& member) {
+    if (std::exchange(has_body_, true))
+        return R"(give either "body" or "body_base64")";
+    if (member.name == "body")
+        body_ = member.is_string() ? member.text : member.source;
+    else if (member.is_string() && decode_base64(std::string(member.text), decoded_))
+        body_ = decoded_;
+    else
+        return "must be a string in base64";
+    return {};
+}
+
+/// A task that is fed in again begins anew, as after `failed retry`.
+std::string json_task_reader::read_headers(const json_member& member) {
+    if (!member.is_object())
+        return R"(must be an object, such as {"name":"value"})";
+    table kept;
+    for (const auto& [name, value] : member.fields) {
+        if (name == cc_header || name == bcc_header)
+            return "CC and BCC route a task to further queues; use --cc or --bcc";
+        if (!is_dropped_from_copies(name))
+            kept.append(name, value);
+    }
+    forget_attempts(kept);
+    own_.properties.headers = object_.keep(kept.view());
+    return {};
+}
+
+std::string json_task_reader::read_expiration(json_member& member) {
+    if (own_.properties.expiration)
+        return R"(give either "ttl" or "expiration")";
+    timed_at_ = member.at;
+    std::string fault;
+    if (member.name == "ttl") {
+        std::chrono::milliseconds time{};
+        fault = parse_ttl(member.text, time);
+        member.text = object_.keep(std::to_string(time.count()));
+    } else {
+        std::uint64_t time_ms = 0;
+        fault = read_whole(member.text, time_ms, std::uint64_t{duration_max.count()});
+        member.text = object_.keep(std::to_string(time_ms));
+    }
+    own_.properties.expiration = member.text;
+    return fault;
+}
+
+std::string json_task_reader::read_start(const json_member& member) {
+    if (own_.start.is_given())
+        return R"(give either "delay" or "at")";
+    timed_at_ = member.at;
+    return member.name == "delay" ? parse_duration(member.text, own_.start.delay.emplace())
+                                  : parse_begin(std::string(member.text), own_.start.at.emplace());
+}
+
+std::string json_task_reader::read_routing_key(const json_member& member) {
+    if (!defaults_.exchange)
+        return "needs --exchange; with --exchange '' it names a queue";
+    own_.routing_key = member.text;
+    return member.text.empty() ? "" : fault_of_name(member.text);
+}
+
+std::optional<line_fault> json_task_reader::check_whole() const {
+    if (!has_body_) {
+        const bool is_listed =
+            std::ranges::count(object_.members, "body_size", &json_member::name) > 0;
+        return line_fault{0, is_listed ? R"("body" is missing; `ls --json --body` prints it)"
+                                       : R"("body" or "body_base64" is missing)"};
+    }
+    if (!own_.start.is_given() && !defaults_.start.is_given())
+        return std::nullopt;
+    if (own_.properties.expiration)
+        return line_fault{
+            timed_at_,
+            "a delay and a ttl cannot be combined, because a delayed task loses its ttl"};
+    if (std::string fault = fault_of_delay(defaults_, "a delay"); !fault.empty())
+        return line_fault{timed_at_, std::move(fault)};
+    return std::nullopt;
+}
+
+} // namespace taskwire::tools

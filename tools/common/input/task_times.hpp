@@ -1,0 +1,19 @@
+#pragma once
+
+#include <common/task_format/format.hpp>
+
+#include <chrono>
+#include <string>
+#include <string_view>
+
+/// A task's time to live and earliest start, from an option or from a field of a JSON line. Each
+/// function returns what is wrong, or "" if nothing is.
+namespace taskwire::tools {
+
+std::string parse_ttl(std::string_view text, std::chrono::milliseconds& out);
+std::string parse_begin(const std::string& text, std::chrono::system_clock::time_point& out);
+
+/// Why no task with these defaults can be delayed. `name` is what asks for the delay.
+std::string fault_of_delay(const task_defaults& defaults, std::string_view name);
+
+} // namespace taskwire::tools

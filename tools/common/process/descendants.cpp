@@ -1,0 +1,82 @@
+#include <common/process/descendants.hpp>
+
+#include <common/process/session.hpp>
+#include <common/process/temporary_folder.hpp>
+
+#include <fmt/format.h>
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <random>
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+std::string choose_file_prefix() {
+    return fmt::format("{}/taskwire-{:08x}-", temporary_folder(), std::random_device{}());
+}
+
+} // namespace
+
+descendants::descendants(const asio::any_io_executor& executor)
+    : file_prefix_(choose_file_prefix()),
+      guard_(file_prefix_),
+      unheard_(executor),
+      changes_(executor, SIGCHLD) {
+    ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+    await_change();
+}
+
+void descendants::stop() {
+    changes_.cancel();
+    unheard_.stop();
+}
+
+void descendants::add(pid_t command, std::function<void()> on_stopped) {
+    commands_.insert_or_assign(command, std::move(on_stopped));
+    guard_.add(command);
+}
+
+void descendants::remove(pid_t command) {
+    guard_.remove(command);
+    commands_.erase(command);
+}
+
+bool descendants::may_have_orphans() const {
+    const auto children = children_of(::getpid());
+    return !children || std::ranges::any_of(*children, [this](pid_t child) {
+        return child != guard_.pid() && !commands_.contains(child);
+    });
+}
+
+void descendants::await_change() {
+    changes_.async_wait([this](const asio::error_code& stopped, int /*signal*/) {
+        if (!stopped) {
+            notice_stopped();
+            collect_orphans();
+            await_change();
+        }
+    });
+}
+
+void descendants::notice_stopped() {
+    siginfo_t info{};
+    while (::waitid(P_ALL, 0, &info, WSTOPPED | WNOHANG) == 0 && info.si_pid != 0)
+        if (const auto found = commands_.find(info.si_pid); found != commands_.end())
+            found->second();
+}
+
+/// waitid() cannot leave out the commands, whose owners want their exit status.
+void descendants::collect_orphans() const {
+    for (const pid_t child : children_of(::getpid()).value_or(std::vector<pid_t>{}))
+        if (!commands_.contains(child))
+            ::waitpid(child, nullptr, WNOHANG);
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,123 @@
+#pragma once
+
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_selection.hpp>
+
+#include <nlohmann/json.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// How `status` asks the workers of a queue, and what they answer. Tools of different releases meet
+/// here, so fields may be added, but none changes. docs/task-format.md describes the exchange.
+namespace taskwire::tools {
+
+/// All workers of `queue` consume from this one, and get its questions in turn.
+std::string roll_call_queue_of(const std::string& queue);
+/// Takes its place while its node is down. The permissions of earlier releases cover this name, and
+/// those releases take it neither for a reply queue nor for a lease queue.
+std::string standby_queue_of(const std::string& queue);
+/// `name` is one of those two. *Errors*: throws queue_name_error.
+planned_queue plan_roll_call_queue(std::string name);
+
+/// The queue is paused while an exchange of this name exists. Unlike a queue, an exchange is on
+/// every node, and no policy or queue limit applies to it.
+std::string pause_marker_of(const std::string& queue);
+
+/// `is_paused`: as the asker has found it. A worker that disagrees checks the marker first.
+std::string make_question(std::optional<bool> is_paused);
+std::optional<bool> pause_in_question(std::string_view question);
+
+/// The start of a reply queue's UUID, which sorts by age. The whole name would let others read it.
+std::string reply_queue_key(std::string_view reply_queue);
+
+enum class cancel_mode {
+    find,   // only report the selected tasks
+    cancel, // those that the worker holds, and those that it receives
+    end,    // cancel no further tasks
+};
+
+/// A question of `taskwire cancel`. It is safe to repeat. A long selection takes several.
+struct cancel_request {
+    std::string id = {}; // of the command's run
+    cancel_mode mode = cancel_mode::find;
+    std::chrono::milliseconds lifetime{0}; // of the selection, unless another request follows
+    std::uint64_t part_count = 1;
+    std::uint64_t part_number = 0;
+    std::optional<task_selection> part = {};
+    std::map<std::string, std::uint64_t> received = {}; // how many found tasks, by worker id
+};
+
+std::string make_cancel_question(const cancel_request& request);
+/// Returns nothing if there is no request, or one that this release does not fully understand.
+std::optional<cancel_request> cancel_in_question(std::string_view question);
+
+struct found_task {
+    std::string id;
+    bool is_running = false;
+};
+
+/// A worker's answer to a cancel_request.
+struct cancel_progress {
+    static constexpr std::size_t found_count_max = 200;
+
+    std::string refusal = {};           // why it does not take part; "" if it does
+    std::uint64_t part_count = 0;       // that it has
+    std::uint64_t leaving = 0;          // selected tasks that are on their way back to a queue
+    std::uint64_t ending = 0;           // cancelled tasks that are not in the failed queue yet
+    std::vector<found_task> found = {}; // the next ones after those that were received
+};
+
+/// One worker, with its counts for one queue. It has no bodies, commands or URLs.
+struct worker_report {
+    static constexpr std::size_t task_count_max = 50;
+
+    struct running_task {
+        std::string id;
+        std::chrono::milliseconds age{0};
+        std::string stderr_line = {}; // only with --share-stderr
+    };
+
+    std::string id = {}; // random, and different for each process
+    std::string host = {};
+    std::uint64_t pid = 0;
+    std::string version = {};
+    std::uint64_t slots = 0;
+    std::uint64_t busy = 0;     // slots, with tasks of any queue
+    std::string not_ready = {}; // why; "" if it is ready
+    std::uint64_t consumers = 0;
+    std::uint64_t running = 0;
+    std::uint64_t prefetched = 0; // held, but not started
+    std::uint64_t done = 0;
+    std::uint64_t retried = 0;
+    std::uint64_t failed = 0;
+    bool is_paused = false;
+    bool is_queue_unavailable = false;
+    std::vector<running_task> oldest_tasks = {}; // oldest first
+    std::vector<std::chrono::milliseconds> retry_delays = {};
+    std::string failed_queue = {};
+    std::vector<std::string> lease_queues = {};
+    std::string waiting_for = {};     // the option of a shared limit that is reached, or ""
+    std::optional<bool> replies = {}; // it has --reply; older workers do not say
+    /// Without --reply: how many tasks it has received for each recent reply_queue_key().
+    std::map<std::string, std::uint64_t> unanswered = {};
+    std::optional<cancel_progress> cancel = {};
+};
+
+/// The last line of `output` that is not blank, short and printable. A carriage return also ends a
+/// line, because progress bars redraw themselves with it.
+std::string progress_line_of(std::string_view output);
+
+nlohmann::ordered_json to_json(const worker_report& report);
+
+/// Anybody can answer, so this makes all texts short and printable, and bounds all numbers.
+/// Returns nothing if it is not a report.
+std::optional<worker_report> parse_report(std::string_view answer);
+
+} // namespace taskwire::tools

@@ -1,0 +1,229 @@
+#include <common/task_format/task_parser.hpp>
+
+#include <common/task_format/format.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+
+namespace taskwire::tools {
+
+namespace {
+
+std::string text_in(table_view fields, std::string_view name) {
+    const auto found = fields.find(name);
+    return std::string(found ? found->as_string().value_or("") : "");
+}
+
+std::optional<std::int64_t> integer_in(table_view fields, std::string_view name) {
+    const auto found = fields.find(name);
+    return found ? found->as_integer() : std::nullopt;
+}
+
+std::uint64_t timestamp_in(table_view fields, std::string_view name) {
+    const auto found = fields.find(name);
+    const auto time = found ? found->as_timestamp() : std::nullopt;
+    return time && time->seconds <= date_max_s ? time->seconds : 0;
+}
+
+/// The most recent dead-lettering, which the broker lists first.
+std::optional<table_view> last_death(table_view headers) {
+    const auto found = headers.find(broker_headers::death);
+    const auto deaths = found ? found->as_array() : std::nullopt;
+    if (!deaths || deaths->empty())
+        return std::nullopt;
+    return (*deaths->begin()).as_table();
+}
+
+std::uint64_t count_in(table_view headers, std::string_view name) {
+    const auto found = headers.find(name);
+    const auto count = found ? found->as_integer() : std::nullopt;
+    constexpr std::int64_t count_max = std::numeric_limits<std::int32_t>::max();
+    return static_cast<std::uint64_t>(std::clamp<std::int64_t>(count.value_or(0), 0, count_max));
+}
+
+std::optional<field_value> header_of(const delivery& task, std::string_view name) {
+    return task.headers().find(name);
+}
+
+/// Returns nothing if the task's queue does not count deliveries. On a first delivery, any counts
+/// come from another queue and were copied by whoever moved the message, so they are ignored.
+///
+/// RabbitMQ 4.3 counts returns without a failure separately. The first is free, because the
+/// delivery may never have arrived. Later ones count, or a task could be returned for ever.
+std::optional<std::uint64_t> count_crashes(const delivery& task) {
+    if (!task.redelivered())
+        return 0;
+    const std::uint64_t returned = task.acquired_count();
+    if (returned > 0)
+        return std::max(task.delivery_count(), returned - 1);
+    return header_of(task, broker_headers::delivery_count) ? std::optional(task.delivery_count())
+                                                           : std::nullopt;
+}
+
+/// Later than any real start time, yet small enough that arithmetic on it cannot overflow.
+constexpr std::int64_t header_ms_max = std::int64_t{1} << 43U;
+
+std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::string_view name) {
+    const auto header = header_of(task, name);
+    const auto ms = header ? header->as_integer() : std::nullopt;
+    if (!ms)
+        return std::nullopt;
+    return std::chrono::milliseconds{std::clamp<std::int64_t>(*ms, 0, header_ms_max)};
+}
+
+/// 0 if it is not a number.
+std::chrono::milliseconds parse_milliseconds(std::string_view digits) {
+    std::uint32_t ms = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), ms);
+    return std::chrono::milliseconds{ms};
+}
+
+std::chrono::milliseconds time_of_retry_queue(std::string_view name) {
+    return parse_milliseconds(name.substr(name.rfind('.') + 1));
+}
+
+/// Source: RabbitMQ 3.10, rabbit_dead_letter.erl, make_msg/5.
+std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task) {
+    const table_view last = last_death(task.headers()).value_or(table_view{});
+    const auto queue = last.find("queue");
+    const auto time = last.find("time");
+    const auto at = time ? time->as_timestamp() : std::nullopt;
+    if (!queue || !at || at->seconds > header_ms_max / 1000)
+        return std::nullopt;
+    return retry_queue_exit{time_of_retry_queue(queue->as_string().value_or("")),
+                            std::chrono::seconds(at->seconds)};
+}
+
+} // namespace
+
+bool has_task_header(const delivery& task) {
+    const table_view headers = task.headers();
+    for (const auto& [name, value] : headers)
+        if (name.starts_with(task_header_prefix))
+            return true;
+    return false;
+}
+
+std::uint64_t attempt_of(const spec::basic::properties& properties) {
+    return count_in(properties.headers.value_or(table_view{}), attempt_header) + 1;
+}
+
+crash_marks crash_marks_of(const delivery& task) {
+    const table_view headers = task.headers();
+    crash_marks marks{.is_redelivered = task.redelivered(),
+                      .noted = count_in(headers, crashes_header),
+                      .counted = count_crashes(task)};
+    if (!lease_of(task).empty())
+        ++marks.noted;
+    return marks;
+}
+
+bool is_redelivered(const delivery& task) {
+    const auto flag = header_of(task, redelivered_header);
+    return task.redelivered() || (flag && flag->as_bool().value_or(false));
+}
+
+std::string_view lease_of(const delivery& task) {
+    const auto name = header_of(task, lease_header);
+    return name ? name->as_string().value_or("") : "";
+}
+
+std::uint64_t lease_turn_of(const delivery& task) {
+    return count_in(task.headers(), lease_turn_header);
+}
+
+task_origin origin_of(const delivery& task) {
+    const auto exchange = header_of(task, exchange_header);
+    const auto key = header_of(task, routing_key_header);
+    if (task.exchange().empty() && exchange && key) {
+        return {std::string(exchange->as_string().value_or("")),
+                std::string(key->as_string().value_or(""))};
+    }
+    return {std::string(task.exchange()), std::string(task.routing_key())};
+}
+
+delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now) {
+    const auto not_before = time_in(task, not_before_header);
+    if (!not_before)
+        return {};
+    std::optional<delay_note> note;
+    if (const auto due_in = time_in(task, due_in_header))
+        note = delay_note{*due_in, time_in(task, due_at_header)};
+    const auto since_1970 = std::chrono::floor<std::chrono::milliseconds>(now.time_since_epoch());
+    return remaining_delay(*not_before - since_1970, note, retry_queue_exit_of(task));
+}
+
+std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task) {
+    if (const auto noted = time_in(task, wait_end_header))
+        return noted;
+    const auto properties = task.properties();
+    const std::uint64_t failed_s = timestamp_in(task.headers(), failed_at_header); // rounded down
+    if (failed_s != 0 && properties.expiration)
+        return std::chrono::seconds(failed_s + 1) + parse_milliseconds(*properties.expiration);
+    const auto not_before = time_in(task, not_before_header);
+    if (!not_before)
+        return std::nullopt;
+    if (const auto due_in = time_in(task, due_in_header))
+        return *not_before - *due_in;
+    const std::chrono::seconds sent(std::min(properties.timestamp.value_or(0), date_max_s));
+    return std::min(*not_before, sent + time_of_retry_queue(task.routing_key()));
+}
+
+std::optional<std::chrono::milliseconds> ready_since(const delivery& task) {
+    using std::chrono::milliseconds;
+    const auto properties = task.properties();
+    const std::uint64_t sent_s = std::min(properties.timestamp.value_or(0), date_max_s);
+    const auto id_ms = time_of_uuid_v7(message_id_of(properties).value_or(""));
+    const bool is_id_exact = id_ms && *id_ms / 1000 == sent_s;
+    const table_view headers = task.headers();
+    const std::uint64_t returned_s =
+        std::max(timestamp_in(last_death(headers).value_or(table_view{}), "time"),
+                 timestamp_in(headers, failed_at_header));
+    const milliseconds result =
+        std::max(milliseconds(std::max(is_id_exact ? *id_ms : sent_s * 1000, returned_s * 1000)),
+                 time_in(task, not_before_header).value_or(milliseconds{0}));
+    return result.count() > 0 ? std::optional(result) : std::nullopt;
+}
+
+std::optional<std::string_view> previous_error_of(const delivery& task) {
+    const auto error = header_of(task, error_header);
+    return error ? error->as_string() : std::nullopt;
+}
+
+failure_record failure_of(const delivery& task) {
+    const table_view headers = task.headers();
+    failure_record result;
+    if (const auto attempts = integer_in(headers, attempt_header))
+        result.attempts = static_cast<std::uint64_t>(*attempts);
+    if (const auto status = integer_in(headers, exit_header))
+        result.exit_status = static_cast<int>(*status);
+    result.error = text_in(headers, error_header);
+    result.failed_at_s = timestamp_in(headers, failed_at_header);
+    if (result.failed_at_s == 0)
+        result.failed_at_s = timestamp_in(headers, first_failed_at_header);
+    const auto death = result.error.empty() ? last_death(headers) : std::nullopt;
+    if (death) {
+        result.error = fmt::format("the broker gave it up in '{}': {}", text_in(*death, "queue"),
+                                   text_in(*death, "reason"));
+        result.failed_at_s = timestamp_in(*death, "time");
+    }
+    return result;
+}
+
+bool was_dead_lettered(const delivery& task) {
+    return header_of(task, broker_headers::death).has_value();
+}
+
+std::string source_queue_of(const delivery& task) {
+    return text_in(task.headers(), queue_header);
+}
+
+std::string_view seen_by_of(table_view headers) {
+    const auto found = headers.find(seen_by_header);
+    return found ? found->as_string().value_or("") : "";
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,84 @@
+#pragma once
+
+#include <common/task_format/crash_marks.hpp>
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_copy.hpp>
+
+#include <taskwire/message.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+/// Reads a task's state from its headers. Any publisher can set them, so a missing header or a
+/// value of the wrong type yields a default. *Lifetimes*: returned views refer to the argument.
+namespace taskwire::tools {
+
+/// True if the task has any `task-*` header.
+bool has_task_header(const delivery& task);
+
+/// The number of this attempt: one more than the number of failed attempts. A crash does not count
+/// as an attempt, so the run after it has the same number.
+std::uint64_t attempt_of(const spec::basic::properties& properties);
+
+/// A quorum queue counts crashes in `x-delivery-count` and `x-acquired-count`. Those start at 0 for
+/// a copy of the task, which therefore carries the earlier crashes in `task-crashes`.
+crash_marks crash_marks_of(const delivery& task);
+
+/// True if the task may have been started before, even if the broker sees its copy as new.
+bool is_redelivered(const delivery& task);
+
+/// The lease queue that the task has returned from, or that its copy waits in; "" if none.
+std::string_view lease_of(const delivery& task);
+/// The turn number of the copy in a lease queue.
+std::uint64_t lease_turn_of(const delivery& task);
+
+/// Where the task was first published.
+task_origin origin_of(const delivery& task);
+
+/// How long the task must still wait.
+delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
+
+/// The result of end_of_wait(), on a copy whose `expiration` is no longer the whole wait. Like all
+/// x-death headers, it is dropped from later copies.
+inline constexpr std::string_view wait_end_header = "x-death-leaves-at";
+
+/// When a task that was read from a retry queue should leave it; nothing if it does not say. For a
+/// retry this is up to a second late. For a delayed task it may be early, because a worker then
+/// postpones the task again. *Units*: since 1970.
+std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task);
+
+/// When the task was published, became due or came back from a retry queue, whichever is last;
+/// nothing if it does not say. Only our own ids and delays have more than whole seconds.
+/// *Units*: since 1970.
+std::optional<std::chrono::milliseconds> ready_since(const delivery& task);
+
+/// The error that a worker recorded for the previous attempt.
+std::optional<std::string_view> previous_error_of(const delivery& task);
+
+/// The end of the year 9999. Larger timestamps are not dates: some senders count nanoseconds.
+inline constexpr std::uint64_t date_max_s = 253'402'300'799;
+
+/// The last failure of a task.
+struct failure_record {
+    std::string error = {};                     // one line; "" if unknown
+    std::uint64_t failed_at_s = 0;              // since 1970; 0 if unknown
+    std::optional<std::uint64_t> attempts = {}; // empty if no worker recorded any
+    std::optional<int> exit_status = {};        // as in a shell
+};
+
+/// Reads the worker's headers, or `x-death` if they name no error.
+failure_record failure_of(const delivery& task);
+
+bool was_dead_lettered(const delivery& task);
+
+/// The queue in which the task failed; "" if no worker recorded it. Several work queues can share
+/// one failed queue.
+std::string source_queue_of(const delivery& task);
+
+/// The value of seen_by_header; "" if there is none.
+std::string_view seen_by_of(table_view headers);
+
+} // namespace taskwire::tools

@@ -1,0 +1,47 @@
+#pragma once
+
+#include <common/units/duration.hpp>
+#include <common/units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace taskwire::tools {
+
+struct typed_rate {
+    std::uint64_t count = 1;
+    std::chrono::milliseconds span{0};
+
+    /// Rounds up: never faster than was asked for.
+    std::chrono::nanoseconds interval() const {
+        const std::chrono::nanoseconds least{1};
+        return (span - least) / static_cast<std::int64_t>(count) + least;
+    }
+};
+
+/// `5min` gives `5m`, and `hour` gives `h`.
+inline std::string shorten_unit(const std::string& time) {
+    const std::size_t start = time.find_last_of("0123456789") + 1;
+    const std::string unit = time.substr(start);
+    for (const std::string word : {"sec", "second", "min", "minute", "hr", "hour", "day"})
+        if (unit == word || unit == word + "s")
+            return time.substr(0, start + 1);
+    return time;
+}
+
+/// `10/s`, `100/5min`, or so many a second. Returns what is wrong with it, or "".
+inline std::string read_rate(const std::string& text, typed_rate& out) {
+    const std::size_t slash = text.find('/');
+    std::string time = slash == std::string::npos ? "s" : shorten_unit(text.substr(slash + 1));
+    if (!time.empty() && time.find_first_of("0123456789") != 0)
+        time.insert(time.begin(), '1');
+    if (!parse_number(text.substr(0, slash), {1, 1'000'000'000}, out.count).empty() ||
+        !parse_positive_duration(time, out.span).empty())
+        return fmt::format("'{}' is not a rate such as 10/s, 30/m or 1/5s", text);
+    return out.interval() > std::chrono::days{1} ? fmt::format("'{}' is less than 1/d", text) : "";
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,241 @@
+#include <queues/admin/work_queue_pass.hpp>
+
+#include <common/task_format/task_copy.hpp>
+#include <common/task_format/task_parser.hpp>
+#include <common/units/number.hpp>
+#include <queues/broker/queue_traits.hpp>
+#include <queues/browse/unknown_outcome.hpp>
+#include <queues/stats/roll_call_locator.hpp>
+
+#include <fmt/format.h>
+
+#include <csignal>
+
+namespace taskwire::tools::admin {
+
+namespace {
+
+/// The crashes that the queue has counted are forgotten, but not that the task may have run.
+message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
+    requeue_note note{.origin = origin_of(task)};
+    if (task.redelivered())
+        note.ran_for.emplace(0);
+    task_copy copy(task.properties(), note, "", login);
+    copy.note_delay(delay_of(task, std::chrono::system_clock::now()).note);
+    return copy.message();
+}
+
+/// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
+asio::awaitable<bool> is_our_failed_queue(control_channel& by, std::string name,
+                                          broker_version version) {
+    std::optional<queue_counts> counts;
+    try {
+        counts = co_await read_counts(by, name);
+        if (!counts)
+            co_return false;
+        std::optional<planned_queue> plan = plan_failed_queue(name, version);
+        for (; plan; plan = plan->former()) {
+            const std::string difference = co_await declare(by, *plan);
+            if (difference.empty())
+                co_return true;
+        }
+    } catch (const error& fault) {
+        if (fault.code() == reply_code::internal_error && refusal_may_overflow(name, by.broker()))
+            co_return false;
+        if (!is_channel_error(fault))
+            throw;
+        co_return counts.has_value(); // the user may not compare it
+    }
+    co_return false;
+}
+
+bool is_failed_queue_name(const std::string& name) {
+    return name.ends_with(failed_queue_of(""));
+}
+
+/// A work queue of ours dead-letters to its failed queue, whatever --failed-queue has called that.
+std::string failed_queue_named_in(const table& arguments, const std::string& queue) {
+    const auto text = [&arguments](const char* name) {
+        const auto value = arguments.find(name);
+        return value ? value->as_string() : std::nullopt;
+    };
+    if (is_failed_queue_name(queue))
+        return queue;
+    const auto target = text("x-dead-letter-routing-key");
+    const bool is_like_ours = text("x-dead-letter-exchange") == "" &&
+                              text("x-overflow") == "reject-publish" && !is_timer_queue(queue);
+    return target && is_like_ours ? std::string(*target) : failed_queue_of(queue);
+}
+
+asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue,
+                                          std::string failed, broker_version version) {
+    const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
+    if (has_failed_queue)
+        co_return true;
+    try {
+        status::roll_call_locator locator(by);
+        const status::roll_call_site site = co_await locator.locate(queue);
+        co_return site.is_in_use();
+    } catch (const error& fault) {
+        if (!is_channel_error(fault))
+            throw;
+    }
+    co_return false;
+}
+
+/// Fills in `source`. Returns why the queue must not be read, if so.
+asio::awaitable<std::optional<advice>> examine_source(client on, control_channel& by,
+                                                      source_queue& source) {
+    const std::string& queue = source.name;
+    std::optional<queue_counts> counts = queue_counts{};
+    try {
+        counts = co_await read_counts(by, queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused) // reading may be allowed all the same
+            throw;
+    }
+    if (!counts)
+        co_return missing_queue(queue);
+    const bool has_consumers = counts->consumers > 0;
+    const queue_kind kind = co_await read_queue_kind(on, queue, by.broker());
+    if (kind == queue_kind::stream)
+        co_return advice{fmt::format("'{}' is a stream", queue),
+                         "tasks need a quorum or a classic queue", exit_code::configuration};
+    const planned_queue usual = plan_work_queue(
+        queue, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
+        failed_queue_of(queue));
+    const queue_inspection found = co_await inspect_queue(by, usual);
+    const queue_traits& traits = found.traits;
+    if (traits.is_auto_delete && !has_consumers)
+        co_return advice{fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
+                         "start a consumer first, and keep it running", exit_code::configuration};
+    if (traits.has_single_active_consumer && has_consumers)
+        co_return advice{fmt::format("'{}' delivers only to its active consumer", queue),
+                         "stop its consumers first", exit_code::temporary};
+    const table server = co_await on.server_properties();
+    const broker_version version = version_of(server);
+    source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
+    source.has_ttl = found.arguments.find("x-message-ttl").has_value();
+    source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
+    const std::string failed = failed_queue_named_in(found.arguments, queue);
+    source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);
+    if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
+        source.is_ours = co_await is_our_failed_queue(by, failed_queue_of(queue), version);
+    co_return std::nullopt;
+}
+
+/// A queue without a leader looks empty.
+asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue,
+                                   std::optional<advice>& obstacle) {
+    if (!pass.reader().seems_empty())
+        co_return true;
+    const queue_answer answer = co_await survey(pass.copies(), queue);
+    if (const auto* none = std::get_if<no_count>(&answer))
+        obstacle = {none->why, {}, exit_code::unavailable};
+    if (const auto* counts = std::get_if<queue_counts>(&answer))
+        pass.reader().limit(counts->ready);
+    co_return !obstacle;
+}
+
+asio::awaitable<std::optional<advice>> read_source(client on, browse::queue_pass& pass,
+                                                   browse::pass_plan plan, pass_planner adapt) {
+    source_queue source{plan.queue};
+    std::optional<advice> obstacle = co_await examine_source(on, pass.copies(), source);
+    plan.keeping.copy =
+        is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
+    plan.keeping.may_have_workers = true;
+    plan.approve = std::bind_front(check_leader, std::ref(pass), source.name, std::ref(obstacle));
+    if (!obstacle)
+        obstacle = adapt(source, plan);
+    if (obstacle)
+        co_return obstacle;
+    const browse::pass_end end = co_await pass.run(on, plan);
+    if (end == browse::pass_end::no_such_queue)
+        obstacle = missing_queue(source.name);
+    if (end == browse::pass_end::alarm)
+        obstacle = {pass.alarm() + ", so no task was read", "try again when the alarm has ended",
+                    exit_code::temporary};
+    co_return obstacle;
+}
+
+} // namespace
+
+std::optional<advice> requeue_foreign_messages(const source_queue& source,
+                                               browse::pass_plan& plan) {
+    if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
+        plan.keeping.copy = nullptr;
+    return std::nullopt;
+}
+
+void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
+    constexpr std::uint64_t requeued_count_max = 10'000;
+    plan.keeping.needs_copy = nullptr;
+    plan.limit = requeued_count_max;
+    if (plan.keeping.copy == nullptr)
+        return;
+    plan.on_alarm = browse::alarm_rule::refuse;
+    plan.approve = [&pass, approve = plan.approve] {
+        pass.reader().read_all_in_parts();
+        return approve();
+    };
+}
+
+bool check_search_is_complete(reporter& log, browse::queue_pass& pass, const std::string& queue) {
+    const browse::queue_reader& reader = pass.reader();
+    if (pass.has_overlapped() ||
+        reader.read() + reader.held_elsewhere() >= reader.count().value_or(0))
+        return true;
+    log.important_warning(fmt::format("only the first {} of {} tasks in '{}' were searched",
+                                      grouped(reader.read()), grouped(reader.count().value_or(0)),
+                                      queue));
+    if (pass.was_copy_nacked())
+        log.error(
+            fmt::format("'{}' is full or unavailable, and a search needs room for copies", queue),
+            "raise its max-length or max-length-bytes, or let workers shorten it; then run "
+            "the command again");
+    return false;
+}
+
+bool check_overlap(reporter& log, const std::string& queue, const task_selection& selection,
+                   const task_search& search) {
+    if (selection.ids && search.missing_ids().empty())
+        return true;
+    log.error(
+        fmt::format("another command was reading '{}' at the same time, so selected tasks may "
+                    "have been missed",
+                    queue),
+        "run this command again when the other one has ended");
+    return false;
+}
+
+asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
+                               browse::pass_plan plan, pass_planner adapt) {
+    std::optional<advice> problem;
+    const bool owns_client = !on;
+    try {
+        if (owns_client)
+            on = co_await run.pool().open_main();
+        problem = co_await read_source(on, pass, plan, adapt);
+    } catch (const error& fault) {
+        const advice_context context = run.context(plan.queue);
+        if (plan.outlet != nullptr && fault.code() == errc::request_timed_out)
+            problem = advise_on_change(fault, context, "some tasks may be in both queues");
+        else
+            problem = advise(fault, context);
+    }
+    int exit_status = problem ? run.fail(*problem) : 0;
+    if (pass.may_have_duplicated())
+        exit_status = run.fail({fmt::format("the copying in '{}' broke off", plan.queue),
+                                "no task is lost, but some may be there twice, or in another order",
+                                exit_code::temporary});
+    if (owns_client) {
+        pass.copies().close();
+        co_await run.pool().disconnect(purpose::main);
+    }
+    if (pass.signal() != 0)
+        exit_status =
+            pass.signal() == SIGINT ? exit_by_signal(SIGINT) : to_int(exit_code::temporary);
+    co_return exit_status;
+}
+
+} // namespace taskwire::tools::admin

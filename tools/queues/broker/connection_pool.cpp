@@ -1,0 +1,399 @@
+#include <queues/broker/connection_pool.hpp>
+
+#include <common/io/escalate.hpp>
+#include <queues/broker/errors.hpp>
+
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/co_spawn.hpp>
+#include <asio/detached.hpp>
+#include <asio/redirect_error.hpp>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <variant>
+#include <vector>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// A connection that is blocked, or still waits for a leader, does not answer a close.
+constexpr std::chrono::seconds close_time_max{1};
+constexpr std::chrono::seconds control_idle_time{5};
+/// The broker logs each connection that it refuses.
+constexpr std::chrono::seconds sharing_time{30};
+/// Workers open a second connection for a moment, so a limit on connections may pass at once.
+constexpr int connect_count_max = 7;
+constexpr std::chrono::milliseconds connect_pause{500};
+constexpr std::chrono::milliseconds channel_count_lag{200};
+/// Requests that were sent before the optional channels had closed can fail for this long.
+constexpr std::chrono::seconds release_time_max{2};
+constexpr std::chrono::seconds credentials_interval{1};
+/// RabbitMQ 4 holds a request to a queue on a dead node for a minute, and its channel stays open
+/// meanwhile. Source: RabbitMQ 4.3.5, rabbit_amqqueue.erl, with/4.
+constexpr std::chrono::seconds probe_time_max{90};
+
+/// Its internal backend ignores the request, so a password does no harm.
+/// Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
+constexpr broker_version knows_update_secret{3, 8, 0};
+
+/// Of a connection's name, by purpose.
+constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
+                                   " (copies)",  " (roll call)", " (probe)",
+                                   " (permits)", " (login)"};
+
+} // namespace
+
+connection_pool::connection_pool(const strand& executor, connect_options to, std::string url_file,
+                                 reporter& log)
+    : strand_(executor),
+      to_(std::move(to)),
+      log_(log),
+      credentials_(to_, std::move(url_file), log),
+      credentials_timer_(executor),
+      idle_timer_(executor) {}
+
+bool connection_pool::is_current(purpose use, const connection_ptr& connection) const {
+    const slot& own = slot_of(use);
+    return connection && connection == own.connection && connection->is_open() &&
+           clock::now() < own.shares_until.value_or(clock::time_point::max());
+}
+
+bool connection_pool::is_blocked(purpose use) const {
+    const connection_ptr& connection = slot_of(use).connection;
+    return connection && connection->is_blocked && connection->is_open();
+}
+
+const std::string& connection_pool::user(purpose use) const {
+    const connection_ptr& connection = slot_of(use).connection;
+    return (connection && connection->is_open() ? connection->login : credentials_.accepted()).user;
+}
+
+// --- opening
+
+asio::awaitable<client> connection_pool::open_client(purpose use, client_options options) {
+    co_await connect_or_share(use, sharing::allowed, &options);
+    const client opened = slot_of(use).connection->recovering;
+    if (use == purpose::main)
+        main_ = opened;
+    co_return opened;
+}
+
+asio::awaitable<client> connection_pool::open_main() {
+    client_options options;
+    options.recovery.start_for = options.recovery.reconnect_for = std::chrono::milliseconds::zero();
+    return open_client(purpose::main, std::move(options));
+}
+
+asio::awaitable<connection_ptr> connection_pool::connection_for(purpose use, sharing rule) {
+    slot& own = slot_of(use);
+    const async_mutex::guard alone = co_await own.connecting.lock();
+    // A connection of its own could take the only place from the one that is reconnecting.
+    if (own.shares_until && own.has_met_limit && own.connection &&
+        own.connection->is_reconnecting())
+        throw error(failure{make_error_code(errc::connection_lost)});
+    if (!is_current(use, own.connection) || (own.shares_until && rule == sharing::never))
+        co_await connect_or_share(use, rule, nullptr);
+    own.connection->used_at = clock::now();
+    watch_idle_time();
+    co_return own.connection;
+}
+
+/// The one place that decides what a refused connection means.
+asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rule,
+                                                        const client_options* recovery) {
+    slot& own = slot_of(use);
+    const bool retries_by_itself =
+        recovery != nullptr && recovery->recovery.start_for != std::chrono::milliseconds::zero();
+    wake_up pause(strand_);
+    for (int count = 1;; ++count) {
+        const auto attempt = std::make_shared<pooled_connection>();
+        try {
+            co_await connect(use, attempt, recovery);
+            own.connection = attempt;
+            own.shares_until.reset();
+            watch_credentials();
+            co_return;
+        } catch (const error& fault) {
+            if (is_login_refused(fault) && credentials_.on_refused(attempt->login, fault) &&
+                count == 1)
+                continue;
+            own.has_met_limit = kind_of(fault) == refusal_kind::connection_limit;
+            const connection_ptr host = find_host(use);
+            if (own.is_closed || (host && rule == sharing::never))
+                throw;
+            if (host) {
+                own.connection = host;
+                own.shares_until = clock::now() + sharing_time;
+                if (own.on_sharing)
+                    own.on_sharing(fault);
+                co_return;
+            }
+            if (!own.has_met_limit || retries_by_itself || count == connect_count_max)
+                throw;
+        }
+        co_await pause.wait_for(connect_pause);
+    }
+}
+
+/// The control connection comes and goes, so it is shared only where there is no main one.
+connection_ptr connection_pool::find_host(purpose use) const {
+    for (const purpose each : {purpose::replies, main_ ? purpose::main : purpose::control}) {
+        const connection_ptr& host = slot_of(each).connection;
+        if (use != purpose::main && use != each && host && host->is_open())
+            return host;
+    }
+    return nullptr;
+}
+
+asio::awaitable<table> connection_pool::server_properties() {
+    client source = main_;
+    if (!source || source.reason()) {
+        const connection_ptr control = co_await connection_for(purpose::control);
+        if (control->plain)
+            co_return table(control->plain.server_properties());
+        source = control->recovering;
+    }
+    table result = co_await source.server_properties();
+    co_return result;
+}
+
+asio::awaitable<void> connection_pool::connect(purpose use, connection_ptr attempt,
+                                               const client_options* recovery) {
+    slot& own = slot_of(use);
+    try {
+        auto token = asio::bind_cancellation_slot(own.abort.slot(), asio::use_awaitable);
+        if (!own.is_closed)
+            co_await asio::co_spawn(strand_, log_in(use, attempt, recovery), token);
+    } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
+        if (!own.is_closed)
+            throw;
+    }
+    if (own.is_closed)
+        throw error(failure{make_error_code(errc::cancelled)});
+    credentials_.on_accepted(attempt->login);
+}
+
+asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attempt,
+                                              const client_options* recovery) {
+    const connect_options to = options_for(use, attempt);
+    if (recovery == nullptr) {
+        attempt->plain = co_await connection::connect(strand_, to);
+        co_return;
+    }
+    client_options options = *recovery;
+    options.connect = to;
+    options.on_event = [this, weak = std::weak_ptr(attempt),
+                        report = recovery->on_event](const any_client_event& event) {
+        if (const connection_ptr own = weak.lock())
+            on_event(*own, event);
+        if (report)
+            report(event);
+        if (const auto* lost = std::get_if<client_event::lost>(&event))
+            make_room(to_error(lost->why));
+    };
+    attempt->recovering = co_await client::open(strand_, options);
+}
+
+connect_options connection_pool::options_for(purpose use, const connection_ptr& connection) {
+    connect_options result = to_;
+    result.protocol.connection_name += name_suffixes.at(static_cast<std::size_t>(use));
+    if (use != purpose::main) {
+        result.protocol.request_timeout = use == purpose::probe ? probe_time_max : answer_time_max;
+        result.protocol.close_timeout = close_time_max;
+    }
+    const auto is_latest = [this](const endpoint& each) { return to_string(each) == latest_host_; };
+    std::ranges::rotate(result.endpoints, std::ranges::find_if(result.endpoints, is_latest));
+    result.on_connected = [this](const endpoint& host) { latest_host_ = to_string(host); };
+    const std::weak_ptr weak = connection;
+    result.credentials_provider = [this, weak](proto::credentials& login) {
+        login = credentials_.for_login();
+        if (const connection_ptr own = weak.lock())
+            own->login = login;
+        return std::error_code{};
+    };
+    result.on_blocked = [this, weak](bool is_blocked, std::string_view reason) {
+        const connection_ptr own = weak.lock();
+        if (!own)
+            return;
+        own->is_blocked = is_blocked;
+        for (const slot& each : slots_)
+            if (each.connection == own && each.on_blocked)
+                each.on_blocked(is_blocked, reason);
+    };
+    return result;
+}
+
+void connection_pool::on_event(pooled_connection& connection, const any_client_event& event) {
+    if (std::holds_alternative<client_event::lost>(event)) {
+        connection.is_lost = true;
+        connection.is_blocked = false;
+        for (slot& each : slots_)
+            if (each.shares_until) // the refusal may have been the start of this outage
+                each.shares_until = clock::now();
+    } else if (const auto* waiting = std::get_if<client_event::waiting>(&event)) {
+        if (const error fault = to_error(waiting->why); is_login_refused(fault))
+            credentials_.on_refused(connection.login, fault);
+    } else if (std::holds_alternative<client_event::recovered>(event)) {
+        connection.is_lost = false;
+        credentials_.on_accepted(connection.login);
+    }
+}
+
+// --- credentials that change
+
+void connection_pool::watch_credentials() {
+    if (credentials_.has_file() && !is_renewing_)
+        credentials_timer_.ring_by(clock::now() + credentials_interval, [this] {
+            asio::co_spawn(strand_, renew_credentials(), escalate);
+        });
+}
+
+/// A token that the broker refuses would close the connection, so it has to log in first.
+asio::awaitable<void> connection_pool::renew_credentials() {
+    is_renewing_ = true;
+    if (credentials_.start_trial(clock::now())) {
+        const auto trial = std::make_shared<pooled_connection>();
+        try {
+            co_await connect(purpose::login, trial, nullptr);
+        } catch (const error& fault) {
+            if (kind_of(fault) == refusal_kind::connection_limit) // that follows the login
+                credentials_.on_accepted(trial->login);
+            else if (is_login_refused(fault))
+                credentials_.on_refused(trial->login, fault);
+        }
+    }
+    for (const slot& each : slots_)
+        co_await update_secret(each.connection);
+    is_renewing_ = false;
+    watch_credentials();
+}
+
+asio::awaitable<void> connection_pool::update_secret(connection_ptr connection) {
+    const proto::credentials latest = credentials_.accepted();
+    if (!connection || !connection->is_open() || connection->is_blocked ||
+        connection->login.user != latest.user || connection->login.password == latest.password)
+        co_return;
+    connection->login = latest;
+    try {
+        const broker_version version = co_await connection->version();
+        if (version >= knows_update_secret)
+            co_await connection->update_secret(latest.password, "the URL file has changed");
+    } catch (const error& fault) { // the next login uses it anyway
+        log_.detail(std::string("cannot renew the secret of a connection: ") + fault.what());
+    }
+}
+
+// --- closing
+
+void connection_pool::close_soon() {
+    constexpr std::chrono::milliseconds time_left{250};
+    const connection_ptr& control = slot_of(purpose::control).connection;
+    if (control && !control->has_publisher)
+        control->used_at = clock::now() + time_left - control_idle_time;
+    watch_idle_time();
+}
+
+void connection_pool::watch_idle_time() {
+    const connection_ptr& control = slot_of(purpose::control).connection;
+    if (!is_needed_ || !control || is_sharing(purpose::control))
+        return;
+    if (control.use_count() > 1 || is_needed_())
+        control->used_at = clock::now();
+    const clock::time_point end = control->used_at + control_idle_time;
+    if (clock::now() >= end)
+        take(purpose::control)->close();
+    else
+        idle_timer_.ring_by(end, [this] { watch_idle_time(); });
+}
+
+/// Returns null unless the purpose has a connection of its own.
+connection_ptr connection_pool::take(purpose use) {
+    slot& own = slot_of(use);
+    if (own.shares_until || !own.connection)
+        return nullptr;
+    connection_ptr taken = own.connection;
+    taken->is_lost = true;
+    for (slot& each : slots_)
+        if (each.connection == taken)
+            each.connection = nullptr;
+    return taken;
+}
+
+asio::awaitable<void> connection_pool::disconnect(purpose use) {
+    std::error_code ended; // an error means that it is closed already
+    const connection_ptr own = take(use);
+    if (own && own->plain)
+        co_await own->plain.close(asio::redirect_error(asio::use_awaitable, ended));
+    else if (own)
+        co_await own->recovering.close(asio::redirect_error(asio::use_awaitable, ended));
+}
+
+void connection_pool::close(purpose use) {
+    slot& own = slot_of(use);
+    if (std::exchange(own.is_closed, true))
+        return;
+    own.abort.emit(asio::cancellation_type::terminal);
+    if (const connection_ptr open = take(use))
+        open->close();
+    own.connection = nullptr;
+}
+
+void connection_pool::close() {
+    idle_timer_.stop();
+    credentials_timer_.stop();
+    for (std::size_t each = 0; each < slots_.size(); ++each)
+        close(static_cast<purpose>(each));
+}
+
+// --- channels
+
+asio::awaitable<pooled_channel> connection_pool::open_channel(purpose use, sharing rule) {
+    for (bool may_be_lost = is_current(use, slot_of(use).connection);; may_be_lost = false) {
+        const connection_ptr on = co_await connection_for(use, rule);
+        try {
+            const channel opened = co_await on->open_channel();
+            co_return pooled_channel{opened, on};
+        } catch (const error& fault) {
+            on->on_open_failed(fault);
+            if (!may_be_lost || on->is_open() || is_channel_limit(fault))
+                throw;
+        }
+    }
+}
+
+bool connection_pool::make_room(const error& fault) {
+    if (!is_channel_limit(fault) && fault.code() != errc::channels_exhausted)
+        return false;
+    short_since_ = short_since_.value_or(clock::now());
+    if (on_channel_shortage_)
+        on_channel_shortage_(fault);
+    return !has_made_room();
+}
+
+bool connection_pool::has_made_room() const {
+    return short_since_ && clock::now() >= *short_since_ + release_time_max;
+}
+
+asio::awaitable<bool> connection_pool::has_spare_channels(std::size_t count) {
+    std::vector<pooled_channel> opened;
+    try {
+        while (opened.size() < count) {
+            const pooled_channel next = co_await open_channel(purpose::roll_call, sharing::never);
+            opened.push_back(next);
+        }
+    } catch (const error& fault) {
+        log_.detail(std::string("no channels to spare: ") + fault.what());
+    }
+    co_await disconnect(purpose::roll_call);
+    co_await await_closed_channels();
+    co_return opened.size() == count;
+}
+
+asio::awaitable<void> connection_pool::await_closed_channels() const {
+    wake_up timer(strand_);
+    co_await timer.wait_for(channel_count_lag);
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,182 @@
+#include <queues/broker/control_channel.hpp>
+
+#include <queues/broker/errors.hpp>
+
+#include <asio/redirect_error.hpp>
+
+#include <utility>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// A channel that has met a queue without a leader nacks its messages until the old leader's node
+/// is back. A full queue nacks too, so a channel is replaced only at this age.
+/// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
+constexpr std::chrono::seconds nacking_channel_age_max{5};
+
+spec::basic::publish to_queue(std::string_view name) {
+    return {.routing_key = name, .mandatory = true};
+}
+
+} // namespace
+
+bool control_channel::is_open() const {
+    const connection_ptr connection = connection_.lock();
+    return publisher_ && connection && connection->is_open();
+}
+
+asio::awaitable<async_mutex::guard> control_channel::open_alone() {
+    async_mutex::guard alone = co_await turns_.lock();
+    while (awaits_confirm())
+        co_await confirmed_.wait();
+    co_await open();
+    co_return alone;
+}
+
+/// It tries once more if the connection has been lost since the last turn, or after making room.
+asio::awaitable<void> control_channel::open() {
+    lacks_channel_ = false;
+    for (bool is_first_try = true;; is_first_try = false) {
+        const connection_ptr connection = co_await pool_.connection_for(use_);
+        if (is_current())
+            co_return;
+        publisher_ = {};
+        ++generation_;
+        has_nacked_ = false;
+        connection_ = connection;
+        connection->has_publisher = true;
+        try {
+            channel spare;
+            if (std::exchange(must_try_side_channel_, false) && !pool_.is_short_of_channels() &&
+                !pool_.is_sharing(use_))
+                spare = co_await connection->open_channel();
+            publisher_ = co_await connection->open_publisher();
+            replaceable_at_ = std::chrono::steady_clock::now() + nacking_channel_age_max;
+            lacks_channel_ = false;
+            co_return;
+        } catch (const error& fault) {
+            connection->on_open_failed(fault);
+            if (fault.code() == errc::request_timed_out && !pool_.is_sharing(use_))
+                connection->close(); // RabbitMQ's can wait for a lost node
+            pool_.make_room(fault);
+            lacks_channel_ = is_channel_limit(fault) || fault.code() == errc::channels_exhausted;
+            if (!is_first_try || fault.code() == errc::request_timed_out)
+                throw;
+        }
+        if (lacks_channel_)
+            co_await pool_.await_closed_channels();
+    }
+}
+
+asio::awaitable<publish_outcome>
+control_channel::publish(std::string_view queue, const message_copy& copy, std::string_view body) {
+    return publish(queue, copy.properties(), body);
+}
+
+asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue,
+                                                          spec::basic::properties properties,
+                                                          std::string_view body) {
+    if (turns_.is_locked() || !is_current()) {
+        const async_mutex::guard turn = co_await turns_.lock();
+        while (awaits_confirm() && !is_current())
+            co_await confirmed_.wait();
+        co_await open();
+    }
+    const connection_ptr connection = connection_.lock();
+    const publisher on = publisher_;
+    const std::uint64_t used = generation_;
+    const spec::basic::publish method = to_queue(queue);
+    ++publishing_count_;
+    auto outcome = co_await on.publish(method, properties, body);
+    std::error_code fault = outcome.code();
+    if (refused_size(outcome.text())) // requests must wait until the publisher has a new channel
+        co_await on.ready(asio::redirect_error(asio::use_awaitable, fault));
+    if (--publishing_count_ == 0)
+        confirmed_.now();
+    if (connection)
+        connection->used_at = std::chrono::steady_clock::now();
+    const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
+                               (outcome.what() == publish_outcome::kind::refused && fault &&
+                                fault != errc::header_exceeds_frame_max);
+    if (used != generation_)
+        co_return outcome;
+    has_nacked_ = has_nacked_ || outcome.what() == publish_outcome::kind::nacked;
+    // The next channel opens only after the last confirm, which must not hold up other queues.
+    const bool may_be_stuck = has_nacked_ && !awaits_confirm() &&
+                              std::chrono::steady_clock::now() > replaceable_at_ &&
+                              !pool_.is_short_of_channels();
+    if (may_be_closed || may_be_stuck)
+        publisher_ = {};
+    co_return outcome;
+}
+
+asio::awaitable<void> control_channel::ready() {
+    if (!is_open())
+        co_await open();
+    co_await publisher_.ready();
+}
+
+void control_channel::publish(std::string_view queue, const spec::basic::properties& properties,
+                              std::string_view body,
+                              std::function<void(const publish_outcome&)> done) {
+    replaceable_at_ = std::chrono::steady_clock::time_point::max(); // drain() needs this channel
+    publisher_.publish(to_queue(queue), properties, body, std::move(done));
+}
+
+asio::awaitable<void> control_channel::drain() {
+    std::error_code ended; // then all have an outcome
+    if (publisher_)
+        co_await publisher_.drain(asio::redirect_error(asio::use_awaitable, ended));
+}
+
+asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_declare declaration) {
+    const async_mutex::guard alone = co_await open_alone();
+    try {
+        auto answer = co_await declare_in_time(publisher_, declaration);
+        co_return answer;
+    } catch (...) {
+        publisher_ = {};
+        throw;
+    }
+}
+
+asio::awaitable<got> control_channel::get(std::string_view queue,
+                                          std::function<bool(const delivery&)> takes) {
+    const async_mutex::guard alone = co_await open_alone();
+    try {
+        const spec::basic::get question{.queue = queue};
+        const publisher on = publisher_; // close() may come meanwhile
+        got oldest = co_await on.request(question);
+        if (!oldest.empty) {
+            if (takes(oldest.message))
+                co_await on.ack(oldest.message);
+            else
+                co_await on.nack(oldest.message, true);
+            const spec::basic::qos later{.prefetch_count = 1}; // its answer comes after that
+            co_await on.request(later);
+        }
+        co_return oldest;
+    } catch (...) {
+        publisher_ = {};
+        throw;
+    }
+}
+
+asio::awaitable<broker_version> control_channel::version() {
+    const connection_ptr connection = co_await pool_.connection_for(use_);
+    const broker_version result = co_await connection->version();
+    co_return result;
+}
+
+asio::awaitable<void> control_channel::disconnect() {
+    publisher_ = {};
+    return pool_.disconnect(use_);
+}
+
+void control_channel::close() {
+    publisher_ = {};
+    pool_.close(use_);
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,111 @@
+#pragma once
+
+#include <common/io/async_mutex.hpp>
+#include <common/io/wake_up.hpp>
+#include <common/task_format/message_copy.hpp>
+#include <queues/broker/connection_pool.hpp>
+#include <queues/broker/timed_declare.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools {
+
+/// One channel that a tool shares between confirmed publishes and requests. It opens when it is
+/// needed, and again after a loss.
+///
+/// A request that the broker refuses closes the channel, and the confirms that were due are lost.
+/// So a request waits for those, and then has the channel to itself.
+/// *Lifetimes*: it must outlive its coroutines; the pool is borrowed.
+/// *Thread safety*: none; everything on the strand.
+/// *Errors*: throws taskwire::error if the broker cannot be reached, or refuses a request.
+class control_channel {
+  public:
+    explicit control_channel(connection_pool& pool, purpose use = purpose::control)
+        : pool_(pool), use_(use), confirmed_(pool.executor()) {}
+
+    connection_pool& pool() const { return pool_; }
+    const connect_options& broker() const { return pool_.broker(); }
+    const std::string& login() const { return pool_.user(use_); }
+
+    /// Only `confirmed` means that `queue` has the copy.
+    asio::awaitable<publish_outcome> publish(std::string_view queue, const message_copy& copy,
+                                             std::string_view body);
+    asio::awaitable<publish_outcome>
+    publish(std::string_view queue, spec::basic::properties properties, std::string_view body);
+
+    /// For many copies in their order, by a tool that asks nothing meanwhile: ready() waits until
+    /// one can be sent, `done` gets its outcome, and drain() awaits all outcomes.
+    asio::awaitable<void> ready();
+    void publish(std::string_view queue, const spec::basic::properties& properties,
+                 std::string_view body, std::function<void(const publish_outcome&)> done);
+    asio::awaitable<void> drain();
+
+    template <class Method>
+    asio::awaitable<reply<Method>> request(Method method) {
+        const async_mutex::guard alone = co_await open_alone();
+        try {
+            auto answer = co_await publisher_.request(method);
+            co_return answer;
+        } catch (...) {
+            publisher_ = {}; // its channel has closed
+            throw;
+        }
+    }
+    asio::awaitable<reply<spec::queue::declare>> declare(timed_declare declaration);
+    /// Takes the oldest message out of a queue if `takes` says so; otherwise that goes back.
+    /// Returns when the broker knows.
+    asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);
+    asio::awaitable<broker_version> version();
+
+    /// Deletes a queue that the tool can do without, and returns true, if there is one.
+    using queue_reclaimer = std::function<asio::awaitable<bool>()>;
+    void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
+    const queue_reclaimer& reclaimer() const { return reclaim_; }
+    /// A side channel that exceeds a limit closes the connection, and the unconfirmed messages are
+    /// sent twice. After this call, it tries for such a channel before its first message.
+    void expect_side_channels() { must_try_side_channel_ = true; }
+
+    /// True if the broker has stopped reading from the connection: a memory or disk alarm.
+    bool is_blocked() const { return pool_.is_blocked(use_); }
+    /// True while a copy awaits its confirm. Requests wait behind it.
+    bool awaits_confirm() const { return publishing_count_ > 0; }
+    bool is_busy() const { return awaits_confirm() || turns_.is_locked(); }
+    /// True if the user may open no further channel.
+    bool lacks_channel() const { return lacks_channel_; }
+    /// Closes the channel until it is needed again.
+    void release() { publisher_ = {}; }
+    /// Closes the channel and its connection until they are needed again.
+    asio::awaitable<void> disconnect();
+    /// The same for good, and without waiting.
+    void close();
+
+  private:
+    bool is_open() const;
+    bool is_current() const { return publisher_ && pool_.is_current(use_, connection_.lock()); }
+    asio::awaitable<async_mutex::guard> open_alone();
+    asio::awaitable<void> open();
+
+    connection_pool& pool_;
+    purpose use_;
+    publisher publisher_;                         // null while there is no channel
+    std::weak_ptr<pooled_connection> connection_; // of that channel
+    std::uint64_t generation_ = 0;                // the same
+    queue_reclaimer reclaim_;
+    std::chrono::steady_clock::time_point replaceable_at_; // from then on, a nack ends the channel
+
+    async_mutex turns_;
+    wake_up confirmed_;
+    std::size_t publishing_count_ = 0;
+    bool has_nacked_ = false; // the present channel
+    bool lacks_channel_ = false;
+    bool must_try_side_channel_ = false;
+};
+
+} // namespace taskwire::tools

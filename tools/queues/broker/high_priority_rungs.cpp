@@ -1,0 +1,91 @@
+#include <queues/broker/high_priority_rungs.hpp>
+
+#include <common/cli/shell_word.hpp>
+#include <queues/broker/queue_stats.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <fmt/format.h>
+
+namespace taskwire::tools {
+
+namespace {
+
+/// True if the broker's answer would be the same the next time.
+bool is_lasting(const error& refusal) {
+    return refusal.code() == reply_code::access_refused ||
+           refusal.code() == reply_code::precondition_failed || is_missing(refusal);
+}
+
+/// True if the queue is there as planned, or if an administrator has declared it for a user who may
+/// not.
+template <class Connection>
+asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool may_create) {
+    try {
+        if (may_create) {
+            const std::string difference = co_await tools::declare(on, plan);
+            co_return difference.empty();
+        }
+    } catch (const error& refusal) {
+        if (!is_lasting(refusal))
+            throw;
+    }
+    try {
+        co_await read_queue_counts(on, plan.name());
+    } catch (const error& refusal) {
+        if (!is_lasting(refusal))
+            throw;
+        co_return false;
+    }
+    co_return true;
+}
+
+} // namespace
+
+template <class Connection>
+asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_version version,
+                                                   std::chrono::milliseconds time) {
+    if (!needs_high_priority_retry_queues(version))
+        co_return false;
+    std::string remedy = fmt::format("to see what is missing: taskwire topology --priorities {}",
+                                     shell_operands({queue_}));
+    try {
+        const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
+        const bool is_usable = co_await find_or_declare(on, plan, may_create_);
+        if (is_usable)
+            co_return true;
+    } catch (const queue_name_error& name_too_long) {
+        remedy = name_too_long.what();
+    }
+    say_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
+                             "'{}', where they can delay other tasks; {}",
+                             retry_queue_name(queue_, time, retry_priority::high),
+                             retry_queue_name(queue_, time), remedy));
+    co_return false;
+}
+
+asio::awaitable<void> high_priority_rungs::prepare(client on, std::chrono::milliseconds time) {
+    if (is_prepared(time))
+        co_return;
+    const table server = co_await on.server_properties();
+    const bool is_usable = co_await provide(on, version_of(server), time);
+    usable_[time] = is_usable;
+}
+
+asio::awaitable<void> high_priority_rungs::prepare(control_channel& by,
+                                                   std::chrono::milliseconds time) {
+    if (is_prepared(time))
+        co_return;
+    const broker_version version = co_await by.version();
+    const bool is_usable = co_await provide(by, version, time);
+    usable_[time] = is_usable;
+}
+
+retry_priority high_priority_rungs::choose(std::chrono::milliseconds time,
+                                           std::optional<std::uint8_t> priority) const {
+    if (!is_high_priority(priority))
+        return retry_priority::normal;
+    const auto found = usable_.find(time);
+    return found != usable_.end() && found->second ? retry_priority::high : retry_priority::normal;
+}
+
+} // namespace taskwire::tools

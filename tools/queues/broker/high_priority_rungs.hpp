@@ -1,0 +1,51 @@
+#pragma once
+
+#include <common/console/reporter.hpp>
+#include <common/task_format/format.hpp>
+#include <queues/broker/control_channel.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace taskwire::tools {
+
+/// Which rungs for tasks with a high priority (see retry_priority) a queue has. Where it has none,
+/// such tasks wait in the normal rung: because the broker needs no other, or else with a warning.
+/// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class high_priority_rungs {
+  public:
+    high_priority_rungs(std::string queue, bool may_create, reporter& say)
+        : queue_(std::move(queue)), may_create_(may_create), say_(say) {}
+
+    /// Finds or declares the rung for `time`, unless it is_prepared().
+    /// *Errors*: throws taskwire::error if the broker or the rung is unavailable.
+    asio::awaitable<void> prepare(client on, std::chrono::milliseconds time);
+    asio::awaitable<void> prepare(control_channel& by, std::chrono::milliseconds time);
+
+    bool is_prepared(std::chrono::milliseconds time) const { return usable_.contains(time); }
+    /// The rung has been deleted.
+    void forget(std::chrono::milliseconds time) { usable_.erase(time); }
+
+    /// Where a task with this priority waits for `time`.
+    retry_priority choose(std::chrono::milliseconds time,
+                          std::optional<std::uint8_t> priority) const;
+
+  private:
+    template <class Connection>
+    asio::awaitable<bool> provide(Connection& on, broker_version version,
+                                  std::chrono::milliseconds time);
+
+    std::string queue_;
+    bool may_create_;
+    reporter& say_;
+    std::map<std::chrono::milliseconds, bool> usable_;
+};
+
+} // namespace taskwire::tools

@@ -1,0 +1,35 @@
+#include <queues/broker/pause_marker.hpp>
+
+#include <common/cli/option_value.hpp>
+#include <common/task_format/roll_call.hpp>
+
+namespace taskwire::tools {
+
+asio::awaitable<bool> read_pause(side_channel on, std::string queue) {
+    const std::string marker = pause_marker_of(queue);
+    if (marker.size() > short_string_size_max)
+        co_return false;
+    try {
+        const spec::exchange::declare question{.exchange = marker, .passive = true};
+        co_await on.request(question);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_found)
+            throw;
+        co_return false;
+    }
+    co_return true;
+}
+
+asio::awaitable<void> write_pause(control_channel& by, std::string queue, bool is_paused) {
+    const std::string marker = pause_marker_of(queue);
+    if (is_paused) {
+        const spec::exchange::declare order{
+            .exchange = marker, .type = "fanout", .durable = true, .internal = true};
+        co_await by.request(order);
+    } else { // an exchange that has bindings is not ours
+        const spec::exchange::delete_ order{.exchange = marker, .if_unused = true};
+        co_await by.request(order);
+    }
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,27 @@
+#pragma once
+
+#include <queues/broker/broker_version.hpp>
+
+#include <nlohmann/json.hpp>
+
+#include <string>
+#include <string_view>
+
+/// Text for RabbitMQ's policies and permissions, which select queues by regular expression.
+namespace taskwire::tools {
+
+/// Escapes `text` for use in a regular expression.
+std::string quoted_for_pattern(std::string_view text);
+
+/// Matches `queue` and its other queues.
+std::string work_queue_pattern(const std::string& queue);
+
+/// The keys of the recommended policy. A broker refuses a key that it does not know.
+nlohmann::json safe_policy_definition(const broker_version& version);
+
+/// The command that sets a policy under which `queue` and its other queues lose no task. It
+/// replaces any other policy: RabbitMQ applies only the one with the highest priority.
+std::string safe_policy(const std::string& queue, const std::string& vhost,
+                        const broker_version& version);
+
+} // namespace taskwire::tools

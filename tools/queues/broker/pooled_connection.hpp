@@ -1,0 +1,67 @@
+#pragma once
+
+#include <queues/broker/broker_version.hpp>
+
+#include <taskwire/client.hpp>
+#include <taskwire/connection.hpp>
+
+#include <asio/detached.hpp>
+
+#include <chrono>
+#include <memory>
+#include <string_view>
+
+namespace taskwire::tools {
+
+/// A connection of a connection_pool, and what the pool knows about it. One of its handles is null.
+struct pooled_connection {
+    connection plain = {};
+    client recovering = {};
+
+    proto::credentials login = {}; // as the broker last got them
+    bool is_lost = false;
+    bool is_blocked = false; // by a memory or disk alarm
+    bool has_publisher = false;
+    std::chrono::steady_clock::time_point used_at = {};
+
+    bool is_open() const { return !is_lost && !(plain ? plain.reason() : recovering.reason()); }
+    bool is_reconnecting() const { return is_lost && recovering && !recovering.reason(); }
+    /// A channel can learn of the connection's end before the connection reports it.
+    void on_open_failed(const error& fault) {
+        is_lost = is_lost || (plain && fault.code() != errc::channels_exhausted &&
+                              fault.code() != errc::request_timed_out);
+    }
+
+    asio::awaitable<channel> open_channel() const {
+        return plain ? plain.open_channel() : recovering.open_channel();
+    }
+    asio::awaitable<publisher> open_publisher() const {
+        return plain ? publisher::open(plain) : recovering.open_publisher();
+    }
+    asio::awaitable<consumer> open_consumer(std::string_view queue,
+                                            const consumer_options& options) const {
+        return plain ? consumer::open(plain, queue, options)
+                     : recovering.open_consumer(queue, options);
+    }
+    asio::awaitable<broker_version> version() const {
+        if (plain)
+            co_return version_of(plain.server_properties());
+        const table server = co_await recovering.server_properties();
+        co_return version_of(server);
+    }
+    asio::awaitable<void> update_secret(std::string_view secret, std::string_view reason) const {
+        return plain ? plain.update_secret(secret, reason)
+                     : recovering.update_secret(secret, reason);
+    }
+    void close() const { plain ? plain.close(asio::detached) : recovering.close(asio::detached); }
+};
+
+/// The connection counts as in use for as long as somebody outside the pool holds this.
+using connection_ptr = std::shared_ptr<pooled_connection>;
+
+struct pooled_channel {
+    channel handle = {};
+    connection_ptr connection = {};
+};
+
+} // namespace taskwire::tools

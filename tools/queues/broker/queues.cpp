@@ -1,0 +1,275 @@
+#include <queues/broker/queues.hpp>
+
+#include <common/cli/option_value.hpp>
+#include <queues/broker/advice.hpp>
+#include <queues/broker/queue_stats.hpp>
+
+#include <fmt/format.h>
+
+#include <functional>
+#include <utility>
+
+namespace taskwire::tools {
+
+asio::awaitable<std::optional<queue_counts>> read_counts(client on, std::string queue) {
+    const channel temporary = co_await on.open_channel();
+    queue_counts counts;
+    try {
+        counts = co_await read_queue_counts(temporary, queue);
+    } catch (const error& fault) {
+        if (!is_missing(fault))
+            throw;
+        co_return std::nullopt;
+    }
+    co_await temporary.close();
+    co_return counts;
+}
+
+asio::awaitable<std::optional<queue_counts>> read_counts(control_channel& by, std::string queue) {
+    const side_channel on(by);
+    std::optional<queue_counts> counts;
+    try {
+        if (queue.size() <= short_string_size_max)
+            counts = co_await read_queue_counts(on, queue);
+    } catch (const error& fault) {
+        if (!is_missing(fault))
+            throw;
+    }
+    co_return counts;
+}
+
+asio::awaitable<std::optional<std::uint32_t>> count_ready(client on, std::string queue) {
+    const auto counts = co_await read_counts(std::move(on), std::move(queue));
+    co_return counts ? std::optional{counts->ready} : std::nullopt;
+}
+
+asio::awaitable<bool> may_exist(client on, std::string queue) {
+    try {
+        const auto ready = co_await count_ready(on, queue);
+        co_return ready.has_value();
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    co_return true;
+}
+
+namespace {
+
+/// The broker never counts a stream's readers (rabbit_stream_queue.erl, stat).
+asio::awaitable<bool> has_consumers(client on, std::string queue) {
+    try {
+        const auto counts = co_await read_counts(on, queue);
+        co_return counts && counts->consumers > 0;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+    }
+    co_return false;
+}
+
+} // namespace
+
+/// Asks to consume with an argument that no stream takes, and one that only streams take. RabbitMQ
+/// names the wrong one, before it looks at anything else of the request (rabbit_amqqueue.erl,
+/// check_consume_arguments). To declare it with another type would be no way to find out: the
+/// broker names the first difference only, which may be another one.
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue) {
+    const std::string_view never_for_streams = "x-priority";
+    const std::string_view only_for_streams = "x-stream-offset";
+    table arguments;
+    arguments.append(only_for_streams, "next");
+    arguments.append(never_for_streams, 0);
+    consumer_options options;
+    options.arguments = arguments.view();
+    try {
+        const consumer unexpected = co_await on.open_consumer(queue, options);
+        co_await unexpected.close();
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::precondition_failed || fault.reason() == nullptr)
+            throw;
+        co_return parse_queue_kind(fault.reason()->text);
+    }
+    co_return queue_kind::unknown;
+}
+
+asio::awaitable<queue_kind> read_queue_kind(client on, std::string queue,
+                                            const connect_options& to) {
+    constexpr std::size_t refusal_size = 120; // without the names
+    queue_kind kind = queue_kind::unknown;
+    if (!refusal_may_overflow(queue, to, refusal_size))
+        kind = co_await read_queue_kind(on, queue);
+    co_return kind;
+}
+
+asio::awaitable<std::optional<bool>> is_stream(client on, std::string queue,
+                                               bool must_be_readable) {
+    const bool is_consumed = co_await has_consumers(on, queue);
+    if (is_consumed && !must_be_readable)
+        co_return false;
+    try {
+        const queue_kind kind = co_await read_queue_kind(on, queue);
+        if (kind != queue_kind::unknown)
+            co_return kind == queue_kind::stream;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused || must_be_readable)
+            throw;
+    }
+    co_return std::nullopt;
+}
+
+asio::awaitable<bool> exchange_may_exist(client on, std::string exchange) {
+    const channel temporary = co_await on.open_channel();
+    const spec::exchange::declare question{.exchange = exchange, .passive = true};
+    try {
+        co_await temporary.request(question);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::not_found && fault.code() != reply_code::access_refused)
+            throw;
+        co_return fault.code() == reply_code::access_refused;
+    }
+    co_await temporary.close();
+    co_return true;
+}
+
+namespace {
+
+spec::queue::declare order_for(const planned_queue& what) {
+    return {.queue = what.name(), .durable = true, .arguments = what.arguments().view()};
+}
+
+/// Returns how the present queue differs. Throws what has another reason: a reached limit of queues
+/// is a 406, too.
+std::string difference_of(const error& refusal) {
+    if (kind_of(refusal) != refusal_kind::different_queue)
+        throw refusal;
+    return refusal.reason()->text;
+}
+
+} // namespace
+
+asio::awaitable<std::string> declare(client on, planned_queue what) {
+    const channel temporary = co_await on.open_channel();
+    try {
+        const spec::queue::declare order = order_for(what);
+        co_await temporary.request(order);
+    } catch (const error& fault) {
+        co_return difference_of(fault);
+    }
+    co_await temporary.close();
+    co_return std::string{};
+}
+
+asio::awaitable<std::string> declare(control_channel& by, planned_queue what) {
+    for (bool is_first_try = true;; is_first_try = false) {
+        std::optional<error> refusal;
+        try {
+            co_await by.request(order_for(what));
+            co_return std::string{};
+        } catch (const error& fault) {
+            refusal.emplace(fault);
+        }
+        bool has_room = is_first_try && by.reclaimer() != nullptr && is_queue_limit(*refusal);
+        if (has_room)
+            has_room = co_await by.reclaimer()();
+        if (!has_room)
+            co_return difference_of(*refusal);
+    }
+}
+
+asio::awaitable<void> create_work_queue(client on, std::string queue, queue_type type,
+                                        std::string failed_queue) {
+    co_await declare(on, plan_work_queue(queue, type, failed_queue));
+}
+
+asio::awaitable<void> create_failed_queue(client on, std::string failed_queue) {
+    const table server = co_await on.server_properties();
+    co_await declare(on, plan_failed_queue(failed_queue, version_of(server)));
+}
+
+asio::awaitable<void> require_exchanges(client on, std::vector<binding> bindings) {
+    for (const binding& each : bindings) {
+        const spec::exchange::declare question{.exchange = each.exchange, .passive = true};
+        try {
+            co_await on.request(question);
+        } catch (const error& fault) {
+            if (fault.code() != reply_code::access_refused) // else binding will tell
+                throw;
+        }
+    }
+}
+
+asio::awaitable<void> bind_queue(client on, std::string queue, std::vector<binding> bindings) {
+    for (const binding& each : bindings) {
+        const spec::queue::bind order{
+            .queue = queue, .exchange = each.exchange, .routing_key = each.key};
+        co_await on.request(order);
+    }
+}
+
+namespace {
+
+queue_answer explain(const error& fault, const std::string& queue, bool is_zero,
+                     const connect_options& to) {
+    if (is_missing(fault))
+        return no_such_queue{};
+    // The leader refuses basic.get if the queue has a single active consumer, which it has not.
+    if (is_zero && fault.code() == reply_code::resource_locked)
+        return queue_counts{0, 0, true};
+    if (is_zero && fault.code() == reply_code::access_refused)
+        return queue_counts{0, 0, false};
+    if (is_zero)
+        return no_count{fmt::format(
+            "queue '{}' has no responsive leader; see rabbitmq-queues quorum_status {} {}", queue,
+            vhost_option(to.protocol.virtual_host), shell_operands({queue}))};
+    return no_count{advise(fault, make_advice_context({}, to, queue)).problem};
+}
+
+} // namespace
+
+asio::awaitable<void> create_failed_queue(control_channel& by, std::string failed_queue) {
+    try {
+        const auto counts = co_await read_counts(by, failed_queue);
+        if (counts)
+            co_return;
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::access_refused)
+            throw;
+        co_return; // publishing will tell
+    }
+    const broker_version version = co_await by.version();
+    co_await declare(by, plan_failed_queue(failed_queue, version));
+}
+
+asio::awaitable<void> require_leader(side_channel on, std::string queue) {
+    const queue_counts counts = co_await read_queue_counts(on, queue);
+    try {
+        if (may_lack_leader(counts))
+            co_await on.count_by_leader(queue);
+    } catch (const error& fault) {
+        if (fault.code() != reply_code::resource_locked) // from the leader; see explain()
+            throw;
+    }
+}
+
+asio::awaitable<queue_answer> survey(side_channel on, std::string queue, bool needs_proof) {
+    if (queue.size() > short_string_size_max)
+        co_return no_such_queue{};
+    std::optional<error> fault;
+    bool is_zero = false;
+    try {
+        queue_counts counts = co_await read_queue_counts(on, queue);
+        counts.is_proven = needs_proof;
+        is_zero = needs_proof && may_lack_leader(counts);
+        if (is_zero)
+            counts.ready = co_await on.count_by_leader(queue);
+        co_return counts;
+    } catch (const error& thrown) {
+        fault.emplace(thrown);
+    }
+    if (fault->code() == reply_code::access_refused && !is_zero)
+        throw *fault;
+    co_return explain(*fault, queue, is_zero, on.broker());
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,72 @@
+#include <queues/broker/side_by_side.hpp>
+
+#include <common/io/escalate.hpp>
+
+#include <asio/co_spawn.hpp>
+
+#include <algorithm>
+#include <chrono>
+
+namespace taskwire::tools {
+
+asio::awaitable<bool> request_side_by_side(control_channel& control,
+                                           std::vector<std::string> queues, queue_request request) {
+    constexpr std::size_t channel_count_max = 8; // a user's limit also covers that user's workers
+    connection_pool& pool = control.pool();
+    const auto may_overflow = [&pool](const std::string& name) {
+        constexpr std::size_t refusal_size_max = 160; // without the names
+        return refusal_may_overflow(name, pool.broker(), refusal_size_max);
+    };
+    if (queues.size() < 3 || pool.is_short_of_channels() || pool.is_sharing(purpose::control) ||
+        control.is_blocked() || std::ranges::any_of(queues, may_overflow))
+        co_return false;
+
+    std::size_t next = 0;
+    bool has_failed = false;
+    const auto use_one_channel = [&]() -> asio::awaitable<void> {
+        try {
+            for (pooled_channel own; next < queues.size() && !has_failed;) {
+                const std::string& name = queues[next++];
+                if (!own.handle || own.handle.reason())
+                    own = co_await pool.open_channel(purpose::control, sharing::never);
+                const side_channel on(control, own);
+                const bool is_done = co_await request(on, name);
+                has_failed = has_failed || !is_done;
+            }
+        } catch (const error& fault) {
+            has_failed = true;
+            pool.make_room(fault);
+        }
+    };
+    wake_up finished(pool.executor());
+    const std::size_t channel_count = std::min((queues.size() + 1) / 2, channel_count_max);
+    std::size_t finished_count = 0;
+    for (std::size_t each = 0; each < channel_count; ++each)
+        asio::co_spawn(pool.executor(), use_one_channel(), [&](const std::exception_ptr& fault) {
+            ++finished_count;
+            finished.now();
+            escalate(fault);
+        });
+    while (finished_count < channel_count)
+        co_await finished.wait();
+    if (pool.is_short_of_channels())
+        co_await pool.await_closed_channels();
+    co_return !has_failed;
+}
+
+asio::awaitable<queue_answers>
+survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
+    queue_answers answers;
+    const queue_request ask = [&](side_channel on, std::string name) -> asio::awaitable<bool> {
+        const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
+        const queue_answer answer = co_await survey(on, name, needs_proof);
+        const bool is_known = !std::holds_alternative<no_count>(answer);
+        if (is_known || std::chrono::steady_clock::now() >= timeout_at) // one timeout is enough
+            answers.emplace(name, answer);
+        co_return is_known;
+    };
+    co_await request_side_by_side(control, std::move(queues), ask);
+    co_return answers;
+}
+
+} // namespace taskwire::tools

@@ -1,0 +1,57 @@
+#pragma once
+
+#include <queues/broker/control_channel.hpp>
+
+#include <taskwire/channel.hpp>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace taskwire::tools {
+
+inline constexpr std::size_t refusal_text_size_max = 255;
+
+/// True if the broker may close the connection instead of refusing a request about `name`, with a
+/// text that has `other_size` bytes besides that name and the vhost. RabbitMQ 4 cuts the text at
+/// 255 characters instead of bytes, and then cannot encode it.
+/// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
+bool refusal_may_overflow(std::string_view name, const connect_options& to,
+                          std::size_t other_size = refusal_text_size_max);
+
+/// A channel for questions about queues and exchanges: one of its own, which ends at the first
+/// refusal, or the shared control channel.
+/// *Lifetimes*: copies share the channel; the control channel is borrowed.
+/// *Errors*: throws taskwire::error.
+class side_channel {
+  public:
+    side_channel(control_channel& shared) : control_(&shared) {}
+    side_channel(control_channel& shared, pooled_channel own)
+        : control_(&shared), own_(std::move(own)) {}
+
+    asio::awaitable<reply<spec::queue::declare>> request(spec::queue::declare method) const;
+    asio::awaitable<reply<spec::queue::declare>> request(timed_declare declaration) const;
+    asio::awaitable<reply<spec::exchange::declare>> request(spec::exchange::declare method) const;
+    asio::awaitable<reply<spec::queue::delete_>> request(spec::queue::delete_ method) const;
+    /// Counts the ready messages with a basic.get, which goes through the leader's log. Without a
+    /// leader there is no answer, or the broker closes the connection with 541. A message that it
+    /// brings is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
+    asio::awaitable<std::uint32_t> count_by_leader(std::string queue) const;
+    /// For a message that may get lost.
+    asio::awaitable<void> publish(std::string_view queue, spec::basic::properties properties,
+                                  std::string_view body) const;
+
+    const connect_options& broker() const { return control_->broker(); }
+
+  private:
+    template <class Method>
+    asio::awaitable<reply<Method>> send(Method method, std::string_view looked_up) const;
+    [[noreturn]] void rethrow(const error& fault, std::string_view looked_up) const;
+
+    control_channel* control_;
+    pooled_channel own_;
+};
+
+} // namespace taskwire::tools

@@ -1,0 +1,59 @@
+#include <queues/browse/copies.hpp>
+
+#include <common/task_format/format.hpp>
+#include <common/task_format/task_parser.hpp>
+
+#include <taskwire/wire.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace taskwire::tools::browse {
+
+/// A message_copy drops the dead-letter history, so what it tells is noted as a worker does it.
+message_copy copy_to_keep(const delivery& task, std::string_view login) {
+    message_copy copy(task.properties(), "", login);
+    const failure_record about = failure_of(task);
+    if (!about.error.empty())
+        append_if_absent(copy.headers(), error_header, about.error);
+    if (about.failed_at_s != 0)
+        append_if_absent(copy.headers(), failed_at_header, timestamp{about.failed_at_s});
+    return copy;
+}
+
+message_copy copy_for_retry_queue(const delivery& task, std::string_view login) {
+    using std::chrono::milliseconds;
+    message_copy copy(task.properties(), "", login);
+    for (const std::string_view name : {due_in_header, due_at_header})
+        if (const auto value = task.headers().find(name))
+            copy.headers().append(name, *value);
+    if (const auto end = end_of_wait(task)) {
+        const auto now =
+            std::chrono::floor<milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+        copy.expire_after(std::clamp<milliseconds>(*end - now, milliseconds{1}, retry_delay_max));
+        copy.headers().append(wait_end_header, std::int64_t{end->count()});
+    }
+    return copy;
+}
+
+/// A copy that may be too large is sent alone, so that its second attempt keeps its place.
+asio::awaitable<void> publish_copy(control_channel& by, std::string_view queue, message_copy& copy,
+                                   std::string_view body,
+                                   std::function<void(const publish_outcome&)> done) {
+    co_await by.ready();
+    if (wire::measure(copy.properties()).size <= small_properties_size_max) {
+        by.publish(queue, copy.properties(), body, std::move(done));
+        co_return;
+    }
+    co_await by.drain();
+    auto outcome = co_await by.publish(queue, copy, body);
+    if (outcome.code() == errc::header_exceeds_frame_max) {
+        copy.headers().erase(seen_by_header);
+        auto again = co_await by.publish(queue, copy, body);
+        outcome = std::move(again);
+    }
+    done(outcome);
+}
+
+} // namespace taskwire::tools::browse

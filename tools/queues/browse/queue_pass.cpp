@@ -1,0 +1,204 @@
+#include <queues/browse/queue_pass.hpp>
+
+#include <common/units/number.hpp>
+#include <queues/broker/advice.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <fmt/format.h>
+
+#include <exception>
+#include <utility>
+
+namespace taskwire::tools::browse {
+
+queue_pass::queue_pass(connection_pool& pool, reporter& say)
+    : say_(say),
+      probe_changed_(pool.executor()),
+      copies_(pool, purpose::copies),
+      signals_(pool.executor()) {
+    pool.on_blocked(purpose::copies, std::bind_front(&queue_pass::on_blocked, this));
+}
+
+asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
+    plan_ = std::move(plan);
+    if (plan_.outlet == nullptr)
+        plan_.outlet = &copies_;
+    reader_ = std::make_unique<queue_reader>(on, plan_.queue);
+    returner_ =
+        std::make_unique<returner>(on, *reader_, copies_, marks_, say_, plan_.queue, plan_.keeping);
+    pass_end end = pass_end::read;
+    std::exception_ptr thrown;
+    try {
+        end = co_await prepare();
+        if (end == pass_end::read)
+            co_await read_all();
+    } catch (const error&) {
+        thrown = std::current_exception();
+    }
+    co_await close();
+    if (thrown)
+        std::rethrow_exception(thrown);
+    co_return end;
+}
+
+asio::awaitable<pass_end> queue_pass::prepare() {
+    constexpr std::size_t not_found_size = 40; // of that refusal, without the names
+    if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_size)) {
+        const auto counts = co_await read_counts(copies_, plan_.queue);
+        if (!counts)
+            co_return pass_end::no_such_queue;
+    }
+    const bool is_there = co_await reader_->open();
+    if (!is_there)
+        co_return pass_end::no_such_queue;
+    if (plan_.limit)
+        reader_->limit(*plan_.limit);
+    if (plan_.approve) {
+        const bool is_approved = co_await plan_.approve();
+        if (!is_approved)
+            co_return pass_end::not_approved;
+    }
+    co_await returner_->prepare();
+    const bool is_blocked = co_await has_alarm();
+    if (!is_blocked)
+        co_return pass_end::read;
+    if (plan_.on_alarm == alarm_rule::refuse ||
+        (plan_.on_alarm == alarm_rule::requeue_if_free && returner_->is_requeue_counted()))
+        co_return pass_end::alarm;
+    say_.warning(alarm() + "; the remaining tasks are requeued instead of copied");
+    returner_->requeue_only();
+    co_return pass_end::read;
+}
+
+// --- alarms and signals
+
+void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
+    alarm_reason_ = reason;
+    probe_changed_.now();
+    if (!is_started_) // prepare() reports it
+        return;
+    say_.warning(describe_blocked(is_blocked, reason));
+    if (is_blocked)
+        say_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
+}
+
+/// The broker reports an alarm only to a connection that publishes, and stores what that has sent
+/// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
+/// It needs a body: the broker blocks after the content header, so an empty message is still
+/// routed, and its return can overtake the report.
+asio::awaitable<bool> queue_pass::has_alarm() {
+    if (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty())
+        co_return false;
+    try {
+        co_await copies_.ready();
+    } catch (const error&) {
+        co_return false; // the first copy reports it
+    }
+    const auto is_returned = std::make_shared<bool>(false);
+    is_probing_ = true;
+    copies_.publish("", {}, "?", [this, is_returned](const publish_outcome& outcome) {
+        *is_returned = outcome.what() == publish_outcome::kind::returned;
+        is_probing_ = false;
+        probe_changed_.now();
+    });
+    while (is_probing_ && !copies_.is_blocked()) // until the confirm timeout at most
+        co_await probe_changed_.wait();
+    const bool is_blocked = copies_.is_blocked();
+    if (is_blocked || !*is_returned || plan_.outlet != &copies_) // the outlet needs a connection
+        co_await copies_.disconnect();
+    co_return is_blocked;
+}
+
+std::string queue_pass::alarm() const {
+    return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
+}
+
+/// The second signal has its usual effect: the broker takes all tasks back.
+void queue_pass::on_signal(int number) {
+    signal_ = number;
+    signals_.release();
+    skip_rest();
+    reader_->stop();
+    for (control_channel* const each : {&copies_, plan_.outlet})
+        if (each->is_blocked()) // no confirm would come
+            each->close();
+}
+
+// --- reading
+
+asio::awaitable<void> queue_pass::read_all() {
+    is_started_ = true;
+    signals_.start([this](int number) { on_signal(number); });
+    auto task = co_await next();
+    while (task) {
+        co_await plan_.visit(std::move(*task));
+        task = co_await next();
+    }
+    co_await plan_.outlet->drain();
+    task = co_await reader_->surplus();
+    while (task) {
+        if (!take_repeat(*task))
+            keep(std::move(*task));
+        task = co_await reader_->surplus();
+    }
+    if (plan_.conclude)
+        co_await plan_.conclude();
+    co_await returner_->finish();
+}
+
+asio::awaitable<std::optional<read_task>> queue_pass::next() {
+    while (true) {
+        if (skips_rest_ && !returner_->needs_the_rest())
+            reader_->stop();
+        auto task = co_await reader_->next();
+        if (task) {
+            show_progress();
+            if (!take_repeat(*task))
+                co_return task;
+        } else if (reader_->is_full()) {
+            if (plan_.make_room)
+                co_await plan_.make_room();
+            co_await returner_->make_room();
+        } else {
+            co_return std::nullopt;
+        }
+    }
+}
+
+/// Returns true, and takes the task, if this run has read it before.
+bool queue_pass::take_repeat(read_task& task) {
+    has_overlapped_ = has_overlapped_ || marks_.is_from_overlapping_run(task.message.headers());
+    const run_marks::origin from = marks_.origin_of(task.message.headers());
+    if (from == run_marks::origin::unseen)
+        return false;
+    if (from == run_marks::origin::recopied) { // two runs would chase each other's copies
+        is_chased_ = true;
+        reader_->stop();
+    }
+    returner_->add_repeat(std::move(task));
+    return true;
+}
+
+void queue_pass::show_progress() {
+    const auto now = redrawn_line::clock::now();
+    if (say_.line().due(now)) {
+        say_.line().update(fmt::format("{} of {} read", grouped(reader_->read()),
+                                       grouped(reader_->expected_count())),
+                           now);
+    }
+}
+
+/// Requeues what is still held.
+asio::awaitable<void> queue_pass::close() {
+    co_await plan_.outlet->drain();
+    co_await copies_.drain();
+    co_await copies_.disconnect();
+    returner_->keep_all();
+    const bool are_back = co_await reader_->close(plan_.keeping.may_have_workers);
+    if (!are_back)
+        returner_->warn_of_hidden_tasks();
+    signals_.stop();
+    say_.line().erase();
+}
+
+} // namespace taskwire::tools::browse

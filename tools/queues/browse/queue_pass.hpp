@@ -1,0 +1,112 @@
+#pragma once
+
+#include <common/console/reporter.hpp>
+#include <common/io/end_signals.hpp>
+#include <common/io/wake_up.hpp>
+#include <queues/browse/queue_reader.hpp>
+#include <queues/browse/returner.hpp>
+#include <queues/browse/run_marks.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace taskwire::tools::browse {
+
+/// What a pass does if it starts during a memory or disk alarm, which blocks copies.
+enum class alarm_rule {
+    ignore, // it does not check
+    refuse,
+    requeue_if_free, // and refuse where a requeue counts towards a delivery limit
+    requeue,
+};
+
+/// What the user of a queue_pass wants. Of the functions, only `visit` is required.
+struct pass_plan {
+    std::string queue;
+    keeping_rules keeping = {};
+    alarm_rule on_alarm = alarm_rule::refuse;
+    std::optional<std::uint64_t> limit = {}; // of tasks to read
+    /// Publishes the tasks that leave the queue, unless queue_pass::copies() does. It is borrowed.
+    control_channel* outlet = nullptr;
+
+    /// Called when the tasks are counted, and none is read yet. False ends the pass.
+    std::function<asio::awaitable<bool>()> approve = {};
+    /// Gets each task once. The task must be acknowledged through reader() or kept, now or later.
+    std::function<asio::awaitable<void>(read_task)> visit = {};
+    /// Called when the reader needs room, to settle visited tasks.
+    std::function<asio::awaitable<void>()> make_room = {};
+    /// Called after the last visit, to settle the remaining tasks.
+    std::function<asio::awaitable<void>()> conclude = {};
+};
+
+enum class pass_end { read, no_such_queue, not_approved, alarm };
+
+/// One pass over the tasks that are in a queue at its start: what `failed`, `peek` and `move`
+/// share. A signal stops the reading, and a lost connection ends the pass.
+/// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class queue_pass {
+  public:
+    queue_pass(connection_pool& pool, reporter& say);
+
+    /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
+    /// queue. *Errors*: throws taskwire::error.
+    asio::awaitable<pass_end> run(client on, pass_plan plan);
+
+    // For the plan's functions, and for questions afterwards.
+
+    void keep(read_task task) { returner_->add(std::move(task)); }
+    /// The remaining tasks are read only if that keeps the order of the queue.
+    void skip_rest() { skips_rest_ = true; }
+    queue_reader& reader() { return *reader_; }
+    /// How many kept tasks are now copies at the end of the queue.
+    std::uint64_t replaced_count() const { return returner_ ? returner_->replaced_count() : 0; }
+    bool may_have_duplicated() const { return returner_ && returner_->may_have_duplicated(); }
+    /// Describes the alarm of pass_end::alarm.
+    std::string alarm() const;
+    control_channel& copies() { return copies_; }
+    const run_marks& marks() const { return marks_; }
+    bool skips_rest() const { return skips_rest_; }
+    /// True if another reader was there at the start, or has copied this one's copies.
+    bool has_company() const { return reader_->has_company() || is_chased_; }
+    /// True if it has read a copy that another pass made meanwhile. Workers never cause that.
+    bool has_overlapped() const { return has_overlapped_; }
+    /// True if the queue has nacked a copy, as a full one does.
+    bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
+    /// The number of the signal that has stopped it; 0 if none has.
+    int signal() const { return signal_; }
+
+  private:
+    asio::awaitable<pass_end> prepare();
+    asio::awaitable<bool> has_alarm();
+    asio::awaitable<void> read_all();
+    asio::awaitable<std::optional<read_task>> next();
+    asio::awaitable<void> close();
+    void on_blocked(bool is_blocked, std::string_view reason);
+    void on_signal(int number);
+    bool take_repeat(read_task& task);
+    void show_progress();
+
+    reporter& say_;
+    pass_plan plan_;
+    std::unique_ptr<queue_reader> reader_;
+    wake_up probe_changed_;
+    std::string alarm_reason_; // as the broker gives it
+    control_channel copies_;
+    run_marks marks_;
+    std::unique_ptr<returner> returner_;
+    end_signals signals_;
+    int signal_ = 0;
+    bool is_probing_ = false;
+    bool is_started_ = false;
+    bool skips_rest_ = false;
+    bool is_chased_ = false;
+    bool has_overlapped_ = false;
+};
+
+} // namespace taskwire::tools::browse

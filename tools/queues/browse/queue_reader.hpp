@@ -1,0 +1,159 @@
+#pragma once
+
+#include <queues/broker/queues.hpp>
+
+#include <taskwire/client.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::browse {
+
+/// Where a task that was read can be settled; what is kept of it when its bytes are freed.
+struct read_place {
+    std::size_t page = 0;
+    delivery_id id = {};
+};
+
+struct read_task {
+    delivery message = {};
+    read_place where = {};
+};
+
+/// A reader that sees each message of a queue once. It takes them without acknowledging them, so
+/// that they do not come again, and holds a bounded number: when it is full, some must be
+/// acknowledged before it goes on. It requeues at the end what was kept.
+///
+/// A page is one consumer and takes as many messages as its prefetch; none is acknowledged before
+/// it is cancelled. So few bytes are on their way at a time, both here and in the broker, and none
+/// when the consumer ends: the broker would take that for a failed delivery.
+/// *Lifetimes*: it must outlive its coroutines.
+/// *Thread safety*: none; everything on the client's strand.
+/// *Errors*: throws taskwire::error; the broker has then taken all messages back.
+class queue_reader {
+  public:
+    /// Hosted plans close connections that hold more than 1,000 unacknowledged messages.
+    static constexpr std::size_t held_count_max = 900;
+
+    queue_reader(client on, std::string queue);
+
+    /// Counts the messages, and takes none. Returns false if there is no such queue.
+    asio::awaitable<bool> open();
+    /// The messages that were ready then; nothing if the broker does not tell.
+    std::optional<std::uint32_t> count() const { return count_; }
+    /// True if the broker counted no message and no consumer then.
+    bool seems_empty() const { return may_ask_ && !count_; }
+    /// How many of those counted others hold. Valid when next() has returned nothing.
+    std::uint64_t held_elsewhere() const { return held_elsewhere_; }
+    /// True if somebody else consumed from the queue at the start.
+    bool has_company() const { return has_company_; }
+    /// The messages that were read, without repeats.
+    std::uint64_t read() const { return taken_ - repeats_; }
+    /// True if it has read all that were there at the start.
+    bool has_read_all() const { return count_ && read() >= *count_ + arrivals_; }
+
+    /// The next message; nothing when all that were counted were read, when others hold the rest,
+    /// or when is_full(). Each must be acknowledged or kept.
+    asio::awaitable<std::optional<read_task>> next();
+    /// True if messages must be acknowledged before more are read.
+    bool is_full() const;
+    /// From now on it holds as many as there are; after read_all_in_parts(), it stops instead.
+    void hold_all() { (is_in_parts_ ? has_stopped_ : must_hold_all_) = true; }
+    /// Lifts the limit, and holds at most half of the messages, so that the queue never looks
+    /// empty.
+    void read_all_in_parts();
+    /// Reads no more than so many in all.
+    void limit(std::uint64_t count_max) { limit_ = std::min(limit_, count_max); }
+    /// How many it will read if nobody else takes any; 0 if that is unknown.
+    std::uint64_t expected_count() const;
+    /// After this next() returns nothing.
+    void stop() { has_stopped_ = true; }
+    /// Tells that the last message was read before in this run, so it is none of those counted.
+    /// `ahead`: about so many more repeats come before the next new message. `queued_copies`: so
+    /// many of the ready messages are known to be repeats.
+    void note_repeat(std::uint64_t ahead, std::uint64_t queued_copies);
+    /// Tells that the last message arrived after the count, so there is one more to read.
+    void note_arrival() { ++arrivals_; }
+    /// Tells that a message stays unsettled until the reading is over. It does not make the reader
+    /// full, so with many of them it holds more than held_count_max.
+    void pin(const read_place& which);
+    /// Call it again and again when next() has returned nothing, and what was read is settled as
+    /// far as possible. Returns messages that have come besides. They must be acknowledged or kept,
+    /// too.
+    asio::awaitable<std::optional<read_task>> surplus();
+
+    /// The broker learns of it before the next page is read, or by close().
+    void acknowledge(const read_place& which, std::function<void(settle_result)> done);
+    void keep(const read_place& which) { pages_[which.page].kept.push_back(which.id); }
+
+    /// The messages that are ready now; nothing if the broker does not tell.
+    asio::awaitable<std::optional<std::uint32_t>> count_now();
+
+    /// Requeues what was kept, and sends the last acknowledgements. Returns false if the broker's
+    /// count shows that requeued messages have not become ready. If the queue `may_have_workers`,
+    /// it does not wait for counts that only confirm the end.
+    asio::awaitable<bool> close(bool may_have_workers);
+
+  private:
+    static constexpr std::uint64_t no_limit = std::numeric_limits<std::uint32_t>::max();
+
+    enum class stage {
+        consuming,
+        ending, // basic.cancel was sent
+        over,   // nothing more comes
+    };
+    struct settlement {
+        delivery_id which;
+        std::function<void(settle_result)> done;
+    };
+    struct page {
+        consumer from = {};   // null when its channel is closed
+        std::size_t size = 0; // its prefetch
+        std::size_t taken = 0;
+        std::size_t held = 0;   // of these
+        std::size_t pinned = 0; // of those held
+        bool has_repeats = false;
+        stage at = stage::consuming;
+        std::vector<delivery_id> kept = {};
+        std::vector<settlement> done = {}; // their acknowledgements are not sent yet
+    };
+
+    std::size_t page_size() const;
+    asio::awaitable<bool> are_only_repeats_left();
+    asio::awaitable<void> begin_page();
+    static asio::awaitable<void> close_page(page& which);
+    void end_page();
+    static void send_acks(page& of);
+    asio::awaitable<std::optional<read_task>> take(std::chrono::milliseconds at_most);
+    asio::awaitable<bool> is_queue_empty();
+    asio::awaitable<bool> await_ready(std::uint32_t count);
+    asio::awaitable<void> await_no_consumer();
+    client client_;
+    std::string queue_;
+    std::optional<std::uint32_t> count_;
+    std::vector<page> pages_;
+    std::uint64_t limit_ = no_limit;
+    std::uint64_t taken_ = 0;
+    std::uint64_t bytes_taken_ = 0;
+    std::uint64_t repeats_ = 0;
+    std::uint64_t repeats_ahead_ = 0;
+    std::uint64_t queued_copies_ = 0;
+    std::uint64_t arrivals_ = 0;
+    std::size_t held_ = 0;
+    std::size_t pinned_ = 0;
+    std::uint64_t held_elsewhere_ = 0;
+    bool is_in_parts_ = false;
+    bool must_hold_all_ = false;
+    bool has_company_ = false;
+    bool may_ask_ = true; // for the number of messages
+    bool has_stopped_ = false;
+};
+
+} // namespace taskwire::tools::browse

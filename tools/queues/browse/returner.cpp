@@ -1,0 +1,263 @@
+#include <queues/browse/returner.hpp>
+
+#include <queues/broker/broker_version.hpp>
+
+#include <asio/steady_timer.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+namespace taskwire::tools::browse {
+
+namespace {
+
+/// While unread tasks are in the queue, a copy too many may make it drop one of them. So it gets
+/// one copy, then as many as this, and never more at a time.
+constexpr std::size_t group_size = 20;
+constexpr std::chrono::milliseconds count_pause{25};
+constexpr int count_pause_count_max = 20;
+
+/// No priority is not the same as 0 to a quorum queue.
+int priority_of(const delivery& task) {
+    const auto priority = task.properties().priority;
+    return priority ? int{*priority} : -1;
+}
+
+} // namespace
+
+returner::returner(client on, queue_reader& from, control_channel& copies, const run_marks& marks,
+                   reporter& say, std::string queue, keeping_rules rules)
+    : client_(std::move(on)),
+      reader_(from),
+      copies_(copies),
+      marks_(marks),
+      say_(say),
+      queue_(std::move(queue)),
+      rules_(std::move(rules)),
+      can_replace_(rules_.copy != nullptr) {}
+
+asio::awaitable<void> returner::prepare() {
+    const table server = co_await client_.server_properties();
+    is_counted_ = version_of(server) < forgives_returns;
+    is_long_ = reader_.count().value_or(0) > queue_reader::held_count_max;
+}
+
+void returner::add(read_task task) {
+    if (can_replace_ && (rules_.needs_copy == nullptr || rules_.needs_copy(task.message)))
+        tasks_.push_back(std::move(task));
+    else
+        reader_.keep(task.where);
+}
+
+/// If one copy has overtaken the unread tasks, the others of its priority will. How many retried
+/// tasks have failed again is unknown, so that guess grows with their number.
+void returner::add_repeat(read_task task) {
+    std::uint64_t ahead = repeats_.size();
+    if (marks_.origin_of(task.message.headers()) == run_marks::origin::kept) {
+        std::uint64_t& queued = queued_copies_[priority_of(task.message)];
+        queued -= std::min<std::uint64_t>(queued, 1);
+        ahead = queued;
+    }
+    std::uint64_t total = 0;
+    for (const auto& [priority, count] : queued_copies_)
+        total += count;
+    reader_.note_repeat(ahead, total);
+    reader_.pin(task.where);
+    repeats_.push_back(std::move(task));
+}
+
+asio::awaitable<void> returner::make_room() {
+    co_await copies_.drain(); // the outcomes settle the originals
+    if (!reader_.is_full())
+        co_return;
+    co_await replace_all();
+    if (reader_.is_full())
+        reader_.hold_all();
+}
+
+/// Restores the order in which the tasks were first read: repeats precede all that have no copy
+/// yet, and some of those were added late.
+asio::awaitable<void> returner::finish() {
+    co_await copies_.drain();
+    std::ranges::sort(tasks_, {}, [](const read_task& each) {
+        return std::pair{each.where.page, each.where.id.delivery_tag};
+    });
+    tasks_.insert(tasks_.begin(), std::make_move_iterator(repeats_.begin()),
+                  std::make_move_iterator(repeats_.end()));
+    repeats_.clear();
+    co_await replace_all();
+}
+
+void returner::keep_all() {
+    keep(repeats_);
+    keep(tasks_);
+}
+
+void returner::keep(std::vector<read_task>& tasks) {
+    for (const read_task& each : tasks)
+        reader_.keep(each.where);
+    tasks.clear();
+}
+
+void returner::warn_of_hidden_tasks() {
+    if (!is_counted_ && !reader_.has_company() && !rules_.may_have_workers) {
+        say_.warning(
+            fmt::format("the tasks that were requeued in '{}' are not visible yet; a policy "
+                        "with delayed-retry-type hides them until its delay has passed",
+                        queue_));
+    }
+}
+
+/// All or none, or the order would change. A task that a killed reader held has a failed delivery
+/// against it, which only a copy clears.
+bool returner::is_requeueing_better() const {
+    const auto is_altered = [this](const read_task& each) {
+        return rules_.prefers_requeue != nullptr &&
+               rules_.prefers_requeue(each.message, copies_.login());
+    };
+    const auto was_lost = [](const read_task& each) { return each.message.delivery_count() > 0; };
+    return !is_counted_ && !is_long_ && !has_replaced_ && std::ranges::any_of(tasks_, is_altered) &&
+           std::ranges::none_of(tasks_, was_lost);
+}
+
+asio::awaitable<void> returner::replace_all() {
+    if (is_requeueing_better())
+        can_replace_ = false;
+    while (can_replace_ && !tasks_.empty()) {
+        const std::size_t size =
+            needs_small_groups() ? std::min(group_size, tasks_.size()) : tasks_.size();
+        const auto end = tasks_.begin() + static_cast<std::ptrdiff_t>(size);
+        std::vector<read_task> group(std::make_move_iterator(tasks_.begin()),
+                                     std::make_move_iterator(end));
+        tasks_.erase(tasks_.begin(), end);
+        can_replace_ = co_await replace(std::move(group));
+    }
+    keep(tasks_);
+}
+
+/// Returns false if the queue does not take them all. The broker confirms what it drops at once, or
+/// drops another task instead; only their number tells. It is exact as long as nothing is
+/// acknowledged, or nobody consumes any more.
+asio::awaitable<bool> returner::replace(std::vector<read_task> group) {
+    const bool is_rest = reader_.has_read_all();
+    std::optional<std::uint32_t> before;
+    if (!rules_.may_have_workers && (is_rest || !has_replaced_))
+        before = co_await reader_.count_now();
+    is_copied_.assign(group.size(), false);
+    bool is_taken = co_await copy(group, needs_small_groups() ? 1 : group.size());
+    std::uint32_t dropped = co_await count_dropped(before);
+    if (is_taken && dropped == 0 && needs_small_groups()) {
+        is_taken = co_await copy(group, group.size());
+        dropped = co_await count_dropped(before);
+    }
+    if (dropped > 0) {
+        // Otherwise the queue has copies whose originals are gone, or tasks that were not read.
+        const bool holds_all = is_rest && !has_replaced_;
+        const std::string lost = holds_all ? "" : fmt::format("; {} are lost", dropped);
+        say_.warning_once(fmt::format("'{}' has a length limit and drops tasks{}; this policy "
+                                      "keeps them: {}",
+                                      queue_, lost, rules_.safe_policy));
+        if (holds_all)
+            co_await remove_copies();
+        if (holds_all || dropped >= before) // the copies are lost, or some of them
+            is_copied_.assign(group.size(), false);
+    }
+    settle(group);
+    has_replaced_ = true;
+    const bool is_done = is_taken && dropped == 0;
+    co_return is_done;
+}
+
+/// Copies the tasks up to `end` that have none yet. Returns false if the broker does not confirm
+/// all.
+asio::awaitable<bool> returner::copy(const std::vector<read_task>& group, std::size_t end) {
+    std::string problem;
+    const auto first = std::ranges::find(is_copied_, false) - is_copied_.begin();
+    for (auto i = static_cast<std::size_t>(first); i < end && problem.empty(); ++i) {
+        const delivery& task = group[i].message;
+        message_copy copy = rules_.copy(task, copies_.login());
+        marks_.mark_kept(copy.headers());
+        const auto on_outcome = [this, &problem, i](const publish_outcome& outcome) {
+            is_copied_[i] = outcome.confirmed();
+            was_copy_nacked_ |= outcome.what() == publish_outcome::kind::nacked;
+            may_have_duplicated_ |= outcome.what() == publish_outcome::kind::unknown &&
+                                    outcome.code() != reply_code::access_refused;
+            if (!outcome.confirmed())
+                problem = fmt::format("{} ({})", to_string(outcome.what()), outcome.text());
+        };
+        try {
+            co_await publish_copy(copies_, queue_, copy, task.body(), on_outcome);
+        } catch (const error& fault) {
+            problem = fault.what();
+        }
+    }
+    co_await copies_.drain();
+    if (!problem.empty() && (is_counted_ || (was_copy_nacked_ && rules_.may_have_workers))) {
+        say_.warning_once(fmt::format(
+            "'{}' does not accept copies of its tasks: {}; requeueing them instead, "
+            "which {}",
+            queue_, problem,
+            is_counted_ ? "counts towards the queue's delivery limit" : "can change their order"));
+    }
+    const bool are_confirmed = problem.empty();
+    co_return are_confirmed;
+}
+
+asio::awaitable<std::uint32_t> returner::count_dropped(std::optional<std::uint32_t> before) {
+    std::uint32_t missing = 0;
+    asio::steady_timer pause(client_.get_executor());
+    const auto copied = static_cast<std::uint32_t>(std::ranges::count(is_copied_, true));
+    for (int i = 0; before && !reader_.has_company() && i < count_pause_count_max; ++i) {
+        const auto now = co_await reader_.count_now();
+        const std::uint32_t expected = *before + copied;
+        missing = expected - std::min(now.value_or(expected), expected);
+        if (missing == 0)
+            break;
+        pause.expires_after(count_pause);
+        co_await pause.async_wait(asio::use_awaitable);
+    }
+    co_return missing;
+}
+
+/// Takes out those copies that are left, while their originals are held.
+asio::awaitable<void> returner::remove_copies() {
+    try {
+        const channel temporary = co_await client_.open_channel();
+        const spec::basic::get question{.queue = queue_};
+        while (true) {
+            const got next = co_await temporary.request(question);
+            if (next.empty)
+                break;
+            if (marks_.origin_of(next.message.headers()) != run_marks::origin::kept) {
+                const spec::basic::nack back{.delivery_tag = next.message.delivery_tag(),
+                                             .requeue = true};
+                co_await temporary.send(back);
+                break;
+            }
+            const spec::basic::ack done{.delivery_tag = next.message.delivery_tag()};
+            co_await temporary.send(done);
+        }
+        co_await temporary.close();
+    } catch (const error& fault) {
+        say_.detail(fmt::format("some tasks may be in '{}' twice: {}", queue_, fault.what()));
+    }
+}
+
+void returner::settle(const std::vector<read_task>& group) {
+    for (std::size_t i = 0; i < group.size(); ++i) {
+        if (is_copied_[i]) {
+            ++replaced_count_;
+            ++queued_copies_[priority_of(group[i].message)];
+            reader_.acknowledge(group[i].where, [this](settle_result result) {
+                may_have_duplicated_ |= result != settle_result::sent;
+            });
+        } else {
+            reader_.keep(group[i].where);
+        }
+    }
+}
+
+} // namespace taskwire::tools::browse

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <queues/broker/advice.hpp>
+#include <queues/broker/queues.hpp>
+
+#include <string>
+
+namespace taskwire::tools {
+
+/// The advice for an error that has interrupted a change. Unless the broker has refused the change,
+/// it may have made it, or make it later. `doubt` says what may be the case now, and how to check.
+inline advice advise_on_change(const error& fault, const advice_context& context,
+                               const std::string& doubt) {
+    advice cause = advise(fault, context);
+    if (is_channel_error(fault) || cause.code != exit_code::unavailable)
+        return cause;
+    return {cause.problem + ", so the outcome is unknown", doubt, exit_code::temporary};
+}
+
+} // namespace taskwire::tools

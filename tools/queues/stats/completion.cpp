@@ -1,0 +1,75 @@
+#include <queues/stats/completion.hpp>
+
+#include <common/cli/shell_word.hpp>
+#include <queues/stats/status_text.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+bool has_no_work(const queue_status& of) {
+    return of.ready == 0U && of.waiting == 0U && of.failed &&
+           of.coverage == roll_call_coverage::complete && of.total(&worker_report::running) == 0U &&
+           of.total(&worker_report::prefetched) == 0U;
+}
+
+std::string fingerprint_of(const std::vector<queue_status>& sample) {
+    std::string result;
+    for (const queue_status& queue : sample) {
+        result += fmt::format("\n{} {}", queue.failed.value_or(0), queue.retry_queues.size());
+        for (const worker_report& each : queue.workers)
+            result += fmt::format(" {} {}", each.id, each.done + each.retried + each.failed);
+    }
+    return result;
+}
+
+} // namespace
+
+std::string why_uncertain(const queue_status& of) {
+    if (of.problem)
+        return of.problem->problem;
+    if (!of.silent_workers || (!of.is_partial && (!of.waiting || !of.failed)))
+        return fmt::format("{}", fmt::join(of.notes, "; "));
+    if (*of.silent_workers > 0)
+        return count_of(*of.silent_workers, "worker") + " did not answer the roll call in time";
+    if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
+        return count_of(others, "consumer") +
+               " did not answer the roll call, and may hold tasks (to answer, a worker must be "
+               "allowed to declare '" +
+               roll_call_queue_of(of.queue) +
+               "', and have neither --must-exist nor --no-roll-call); " +
+               std::string(dead_node_hint);
+    return {};
+}
+
+std::string why_stalled(const queue_status& of) {
+    if (of.ready.value_or(0) + of.waiting.value_or(0) == 0)
+        return {};
+    if (of.is_paused == true)
+        return fmt::format("'{}' is paused; waiting for: taskwire resume {}", of.queue,
+                           shell_operands({of.queue}));
+    if (of.workers.empty() && of.consumers == 0U && of.silent_workers.value_or(0) == 0)
+        return fmt::format("no worker is taking tasks from '{}'; waiting for one", of.queue);
+    return {};
+}
+
+void completion::add(const std::vector<queue_status>& sample) {
+    const std::string before = std::exchange(fingerprint_, fingerprint_of(sample));
+    if (!std::ranges::all_of(sample, has_no_work))
+        streak_ = 0;
+    else
+        streak_ = fingerprint_ == before ? streak_ + 1 : 1;
+}
+
+rigor completion::next_rigor() const {
+    if (streak_ == 0)
+        return rigor::light;
+    return streak_ + 1 < streak_min ? rigor::proven : rigor::exhaustive;
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,66 @@
+#pragma once
+
+#include <queues/broker/control_channel.hpp>
+#include <queues/stats/queue_status.hpp>
+
+#include <chrono>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <string>
+
+namespace taskwire::tools::status {
+
+/// Where the workers of a queue take questions.
+struct roll_call_site {
+    std::string address;
+    std::optional<std::size_t> listener_count = {}; // empty if there is no queue at the address
+    roll_call_coverage coverage = roll_call_coverage::complete;
+    bool is_standby = false;
+
+    /// False if no worker has used the roll call lately. An unavailable queue still exists.
+    bool is_in_use() const { return is_standby || listener_count; }
+};
+
+/// Finds the queue of a roll call. That is QUEUE.roll-call, a classic queue on one node. While that
+/// node is down, the workers listen on the standby queue, and they leave it when the node is back.
+/// So the standby queue is asked only after the usual one has failed to answer, and from then on
+/// for as long as it has listeners.
+/// *Lifetimes*: it must outlive its coroutines; the channel is borrowed.
+/// *Thread safety*: none; everything on the strand.
+class roll_call_locator {
+  public:
+    /// `answer_time`: how long the workers may take. A queue gets at least as long.
+    explicit roll_call_locator(control_channel& control,
+                               std::chrono::milliseconds answer_time = {});
+
+    /// During an outage, a light `effort` may repeat a recent result without listeners, and a
+    /// proven one asks the usual queue even if the standby queue has listeners.
+    /// *Errors*: throws taskwire::error.
+    asio::awaitable<roll_call_site> locate(std::string queue, rigor effort = rigor::usual);
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    /// What is known about the usual queue of one roll call.
+    struct record {
+        std::optional<error> outage;   // its last answer, if it is unavailable
+        clock::time_point changed_at;  // when an outage has started or ended
+        clock::time_point empty_until; // the standby queue is believed to have no listener
+    };
+
+    /// These update the record. The first returns nothing if the usual queue is unavailable.
+    asio::awaitable<std::optional<roll_call_site>> ask_usual_queue(std::string queue,
+                                                                   std::chrono::milliseconds limit);
+    asio::awaitable<roll_call_site> ask_standby_queue(std::string queue);
+    roll_call_coverage coverage_of(const std::string& queue) const;
+
+    control_channel& control_;
+    std::chrono::milliseconds first_limit_;
+    std::map<std::string, record> records_; // by work queue
+};
+
+/// Why a roll call of `queue` with that coverage may miss workers.
+std::string describe_gap(const std::string& queue, roll_call_coverage coverage);
+
+} // namespace taskwire::tools::status

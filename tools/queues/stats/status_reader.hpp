@@ -1,0 +1,120 @@
+#pragma once
+
+#include <common/task_format/retry_delays.hpp>
+#include <queues/broker/side_by_side.hpp>
+#include <queues/stats/queue_status.hpp>
+#include <queues/stats/refusal_cache.hpp>
+#include <queues/stats/roll_call_locator.hpp>
+#include <queues/stats/roll_caller.hpp>
+#include <queues/stats/vhost_listing.hpp>
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace taskwire::tools::status {
+
+struct reader_options {
+    retry_delays retries;                         // besides those that the workers report
+    std::string failed_queue = {};                // "": QUEUE.failed
+    std::chrono::milliseconds answer_time{1'000}; // of the workers
+    std::string api_url = {};                     // with it, no names are guessed
+    bool counts_leftovers = false;                // the failed and retry queues of a missing queue
+    bool follows_workers = false;                 // also counts the failed queues that they report
+    bool tries_round_delays = false;              // whatever the rigor
+    /// May change a status that has only its workers and ready tasks. If it returns false, the
+    /// other queues are not counted: the broker logs an error for each one that is missing.
+    std::function<bool(queue_status&)> after_roll_call = {};
+};
+
+/// Finds the queues and workers that belong to work queues, and counts their tasks. It creates
+/// nothing, and connects again when it needs to.
+/// *Lifetimes*: it must outlive its coroutines. *Thread safety*: none; everything on the strand.
+class status_reader {
+  public:
+    /// *Errors*: throws usage_error if the URL of the API is invalid.
+    status_reader(connection_pool& pool, reader_options options);
+
+    /// Without `queues`, it reads all that the API lists, with light rigor.
+    /// *Errors*: throws taskwire::error if the broker cannot be reached, and management::api_error.
+    asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
+                                                    rigor how = rigor::usual);
+    /// Returns those of `queues` that may exist.
+    asio::awaitable<std::set<std::string>> drop_missing(std::set<std::string> queues);
+    /// Forgets which queues and markers were missing.
+    void refresh() {
+        refusals_.clear();
+        listing_due_ = {};
+    }
+    bool was_blocked() const { return caller_.was_blocked(); }
+    /// Closes its connections until the next read.
+    asio::awaitable<void> rest();
+    /// For good, and without waiting.
+    void close();
+
+    control_channel& connection() { return by_; }
+    roll_call_locator& locator() { return locator_; }
+    /// Null without --api-url.
+    management::api* api() { return api_ ? &*api_ : nullptr; }
+    std::string failed_queue_for(const std::string& queue) const;
+
+  private:
+    using clock = std::chrono::steady_clock;
+
+    /// What earlier reads of a queue have found.
+    struct history {
+        std::set<std::string>
+            timer_queues; // for retries and leases; also of workers that have left
+        std::set<std::string> failed_queues;
+        name_source names = name_source::options;
+        clock::time_point roll_call_due; // when to look for a missing roll-call queue again
+        std::uint64_t unexplained = 0;   // silent workers and other consumers
+        std::uint64_t retried = 0;
+        std::uint64_t failed = 0;
+        bool has_guessed = false;
+        bool is_first_guess = true;
+    };
+
+    asio::awaitable<void> update_listing();
+    asio::awaitable<std::vector<std::string>> find_all_queues();
+    asio::awaitable<void> require_listed(std::string queue);
+    asio::awaitable<void> read_pause_of(queue_status& of);
+    asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor how);
+    asio::awaitable<std::vector<queue_status*>> call_roll(std::vector<queue_status*> queues,
+                                                          rigor how);
+    asio::awaitable<roll_call> prepare_roll_call(const queue_status& of, rigor effort);
+    void add_answers(queue_status& of, roll_call call);
+    void learn_from(const queue_status& of);
+    asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
+    asio::awaitable<void> count_other_tasks(queue_status& of, rigor how);
+    std::set<std::string> timer_queues_of(const queue_status& of, bool guesses);
+    /// Returns the total, and adds the queues that exist to `found`.
+    asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
+                                     queue_status& of, queue_lengths& found);
+    /// `needs_proof`: a zero counts only if the queue's leader confirms it.
+    asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
+    /// Gets answers for the next ask_for() of each queue that may be missing.
+    asio::awaitable<void> ask_ahead(std::set<std::string> queues, bool needs_proof);
+    bool is_known_as_missing(const std::string& name) const;
+    advice advise_on(const error& fault, const std::string& queue) const;
+
+    reader_options options_;
+    control_channel by_;
+    roll_call_locator locator_;
+    roll_caller caller_;
+    refusal_cache refusals_;
+    std::map<std::string, history> histories_;
+    std::set<std::string> seen_queues_;
+    queue_answers answers_; // of ask_ahead()
+    broker_version version_;
+
+    std::optional<management::api> api_;
+    std::vector<std::string> prefixes_; // of the names to list
+    vhost_listing listing_;
+    clock::time_point listing_due_;
+};
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,179 @@
+// How the status reader counts the tasks in a queue, and in its retry, lease and failed queues.
+#include <queues/stats/status_reader.hpp>
+
+#include <common/task_format/format.hpp>
+#include <queues/broker/related_queues.hpp>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+/// Workers that poll a queue would notice if it had no leader.
+bool is_vouched_for(const queue_status& of) {
+    return !of.workers.empty() && std::ranges::none_of(of.workers, [](const worker_report& each) {
+        return each.is_queue_unavailable ||
+               (each.consumers > 0 && each.running + each.prefetched == 0);
+    });
+}
+
+} // namespace
+
+asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor how) {
+    of.state = queue_state::available;
+    of.problem.reset();
+    of.ready = of.consumers = std::nullopt;
+    refusals_.suspect(of.queue); // the user expects it to exist
+    if (!of.workers.empty() && histories_[of.queue].names < name_source::workers)
+        refusals_.erase(of.queue); // the first worker has created it
+    const bool needs_proof = how == rigor::usual ? !is_vouched_for(of) : how != rigor::light;
+    try {
+        const queue_answer answer = co_await ask_for(of.queue, needs_proof);
+        if (const auto* counts = std::get_if<queue_counts>(&answer)) {
+            of.ready = counts->ready;
+            of.consumers = counts->consumers;
+        } else if (const auto* none = std::get_if<no_count>(&answer)) {
+            of.state = queue_state::unavailable;
+            of.problem = {none->why, {}, exit_code::unavailable};
+        } else {
+            of.state = queue_state::missing;
+            of.problem = missing_queue(of.queue);
+        }
+    } catch (const error& fault) {
+        const bool is_refused = fault.code() == reply_code::access_refused;
+        of.state = is_refused ? queue_state::forbidden : queue_state::unavailable;
+        of.problem = advise_on(fault, of.queue);
+    }
+}
+
+/// The lease of a running task is left out. A consumer that has not answered may own any lease.
+std::set<std::string> status_reader::timer_queues_of(const queue_status& of, bool guesses) {
+    std::vector<std::chrono::milliseconds> delays = options_.retries.times;
+    if (guesses)
+        std::ranges::copy(round_delays(), std::back_inserter(delays));
+    std::set<std::string> result = histories_[of.queue].timer_queues;
+    result.merge(listing_.timer_queues_of(of.queue));
+    for (const std::string& name : retry_queues_of(of.queue, delays, version_))
+        result.insert(name);
+    std::erase_if(result, [&of](const std::string& name) {
+        const auto is_renewing = [&name](const worker_report& each) {
+            return each.running > 0 && std::ranges::count(each.lease_queues, name) > 0;
+        };
+        return is_lease_of(of.queue, name) && (!of.silent_workers || of.unexplained_count() > 0 ||
+                                               std::ranges::any_of(of.workers, is_renewing));
+    });
+    return result;
+}
+
+asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor how) {
+    // Tasks arrive in these queues all the time while somebody works.
+    const bool is_quiet = of.consumers == 0U && of.workers.empty();
+    const bool needs_proof = how == rigor::usual ? is_quiet : how != rigor::light;
+    history& known = histories_[of.queue];
+    known.failed_queues.insert(failed_queue_for(of.queue));
+    const bool guesses =
+        !api_ && (options_.tries_round_delays || (how >= rigor::proven && !known.has_guessed));
+    const std::set<std::string> timers = timer_queues_of(of, guesses);
+    std::set<std::string> all = known.failed_queues;
+    all.insert(timers.begin(), timers.end());
+    co_await ask_ahead(all, needs_proof);
+    of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
+    of.waiting = co_await count_all(timers, needs_proof, of, of.retry_queues);
+    for (const auto& each : of.retry_queues)
+        known.timer_queues.insert(each.first);
+    if (guesses && of.waiting) {
+        // Only an exhaustive read asks again for the queues that the first guess has not found.
+        known.has_guessed = std::exchange(known.is_first_guess, false) || how == rigor::exhaustive;
+        known.names = std::max(known.names, name_source::round_delays);
+    }
+    if (of.workers.empty() && (of.ready > 0U || of.waiting > 0U))
+        known.has_guessed = false; // a worker can come and go between two reads
+    of.names = api_ ? name_source::listing : known.names;
+}
+
+asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
+                                                queue_status& of, queue_lengths& found) {
+    std::uint64_t total = 0;
+    for (const std::string& name : queues) {
+        queue_answer answer;
+        try {
+            answer = co_await ask_for(name, needs_proof);
+        } catch (const error& fault) {
+            answer = no_count{advise_on(fault, name).problem};
+        }
+        if (const auto* none = std::get_if<no_count>(&answer)) {
+            of.add_note(none->why);
+            co_return std::nullopt;
+        }
+        if (const auto* counts = std::get_if<queue_counts>(&answer)) {
+            found[name] = counts->ready;
+            total += counts->ready;
+        }
+    }
+    co_return total;
+}
+
+asio::awaitable<std::set<std::string>> status_reader::drop_missing(std::set<std::string> queues) {
+    co_await ask_ahead(queues, false);
+    std::erase_if(queues, [this](const std::string& name) {
+        return is_known_as_missing(name) || is_missing_in(answers_, name);
+    });
+    answers_.clear();
+    co_return queues;
+}
+
+asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, bool needs_proof) {
+    std::vector<std::string> unknown;
+    for (const std::string& name : queues) {
+        if (is_known_as_missing(name) || answers_.contains(name))
+            continue;
+        if (refusals_.find(name, clock::now()) != nullptr)
+            co_return; // it is forbidden, and so are probably the others
+        if (!seen_queues_.contains(name))
+            unknown.push_back(name);
+    }
+    queue_answers found = co_await survey_side_by_side(by_, unknown, needs_proof);
+    answers_.merge(found);
+}
+
+asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool needs_proof) {
+    queue_answer answer = no_such_queue{};
+    if (is_known_as_missing(queue))
+        co_return answer;
+    if (const error* known = refusals_.find(queue, clock::now()))
+        throw *known;
+    try {
+        if (answers_.contains(queue))
+            answer = answers_.extract(queue).mapped();
+        else if (needs_proof)
+            answer = co_await survey(by_, queue);
+        else {
+            const auto counts = co_await read_counts(by_, queue);
+            if (counts)
+                answer = *counts;
+        }
+    } catch (const error& fault) {
+        if (fault.code() == reply_code::access_refused)
+            refusals_.add(queue, fault, clock::now());
+        throw;
+    }
+    if (std::holds_alternative<no_such_queue>(answer)) {
+        refusals_.add(queue, refusal_cache::not_found(), clock::now());
+    } else {
+        refusals_.erase(queue);
+        seen_queues_.insert(queue);
+    }
+    co_return answer;
+}
+
+bool status_reader::is_known_as_missing(const std::string& name) const {
+    if (listing_.lacks_queue(name) && !histories_.contains(name)) // AMQP decides on work queues
+        return true;
+    const error* const known = refusals_.find(name, clock::now());
+    return known != nullptr && known->code() == reply_code::not_found;
+}
+
+} // namespace taskwire::tools::status

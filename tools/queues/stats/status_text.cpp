@@ -1,0 +1,169 @@
+#include <queues/stats/status_text.hpp>
+
+#include <common/encoding/json_text.hpp>
+#include <common/units/duration.hpp>
+#include <common/units/number.hpp>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace taskwire::tools::status {
+
+namespace {
+
+std::string_view name_of(queue_state state) {
+    switch (state) {
+    case queue_state::available:
+        return "available";
+    case queue_state::missing:
+        return "missing";
+    case queue_state::unavailable:
+        return "unavailable";
+    case queue_state::forbidden:
+        break;
+    }
+    return "forbidden";
+}
+
+std::string spell_state(const queue_status& of) {
+    if (of.state != queue_state::available)
+        return std::string(name_of(of.state));
+    return !of.is_paused ? "?" : *of.is_paused ? "paused" : "active";
+}
+
+/// Of a number that those who have not answered may raise.
+std::string spell_least(std::uint64_t known, bool is_exact) {
+    return is_exact ? grouped(known) : known == 0 ? "?" : grouped(known) + "+";
+}
+
+text_row row_of(const worker_report& worker) {
+    return {fmt::format("{}:{}", worker.host, worker.pid),
+            worker.version,
+            fmt::format("{}/{}", worker.busy, worker.slots),
+            worker.oldest_tasks.empty() ? "-" : format_duration(worker.oldest_tasks.front().age),
+            grouped(worker.done),
+            grouped(worker.retried),
+            grouped(worker.failed),
+            !worker.not_ready.empty()    ? worker.not_ready
+            : worker.waiting_for.empty() ? "ready"
+                                         : "waiting for " + worker.waiting_for};
+}
+
+} // namespace
+
+std::string spell_count(count number) {
+    return number ? grouped(*number) : "?";
+}
+
+std::string count_of(std::uint64_t number, std::string_view noun) {
+    return fmt::format("{} {}{}", grouped(number), noun, number == 1 ? "" : "s");
+}
+
+std::vector<text_row> queue_rows(const std::vector<queue_status>& queues) {
+    std::vector<text_row> rows{
+        {"QUEUE", "READY", "RUNNING", "WAITING", "FAILED", "WORKERS", "STATE"}};
+    for (const queue_status& each : queues) {
+        const bool is_exact = each.total(&worker_report::running).has_value();
+        rows.push_back({each.queue, spell_count(each.ready),
+                        spell_least(each.sum(&worker_report::running), is_exact),
+                        spell_count(each.waiting) + (each.is_lower_bound() ? "+" : ""),
+                        spell_count(each.failed), spell_least(each.workers.size(), is_exact),
+                        spell_state(each)});
+    }
+    return rows;
+}
+
+std::vector<std::string> worker_lines(const std::vector<queue_status>& queues) {
+    std::vector<text_row> rows{
+        {"WORKER", "VERSION", "BUSY", "OLDEST", "DONE", "RETRIED", "FAILED", "STATE"}};
+    const bool names_queues = queues.size() > 1;
+    if (names_queues)
+        rows.front().insert(rows.front().begin(), "QUEUE");
+    for (const queue_status& each : queues) {
+        for (const worker_report& worker : each.workers) {
+            rows.push_back(row_of(worker));
+            if (names_queues)
+                rows.back().insert(rows.back().begin(), each.queue);
+        }
+    }
+    if (rows.size() == 1)
+        return {};
+    return align_rows(rows, names_queues ? "<<<>>>>><" : "<<>>>>><");
+}
+
+std::vector<std::string> remarks_on(const queue_status& of) {
+    std::vector<std::string> result;
+    const auto add = [&](const std::string& text) { result.push_back(of.queue + ": " + text); };
+    if (const std::uint64_t held = of.sum(&worker_report::prefetched); held > 0)
+        add(fmt::format("workers hold {} that they have not started", count_of(held, "more task")));
+    if (const std::uint64_t silent = of.silent_workers.value_or(0); silent > 0)
+        add(fmt::format("{} did not answer in time", count_of(silent, "worker")));
+    if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
+        add(fmt::format("no answer accounts for {}, such as older workers, other clients or those "
+                        "of a dead node",
+                        count_of(others, "consumer")));
+    for (const std::string& each : of.notes)
+        add(each);
+    return result;
+}
+
+std::string describe_unchecked(const std::vector<queue_status>& queues) {
+    const auto first = std::ranges::find_if(queues, &queue_status::is_lower_bound);
+    if (first == queues.end())
+        return {};
+    return fmt::format("without a worker to ask, leases and {} retry delays were not checked; see "
+                       "--retry and --api-url",
+                       first->names == name_source::options ? "non-default" : "unusual");
+}
+
+std::string describe_held_tasks(const queue_status& of) {
+    const std::uint64_t running = of.sum(&worker_report::running);
+    const std::uint64_t unstarted = of.sum(&worker_report::prefetched);
+    const bool has_others = of.other_consumers() > 0U || of.silent_workers > 0U;
+    if (running + unstarted == 0)
+        return has_others
+                   ? fmt::format("consumers that did not answer may still hold tasks of '{}'",
+                                 of.queue)
+                   : "";
+    return fmt::format("workers still hold {}{} of '{}': {} running, {} not started",
+                       has_others ? "at least " : "", count_of(running + unstarted, "task"),
+                       of.queue, running, unstarted);
+}
+
+std::string render_text(const std::vector<queue_status>& queues) {
+    std::string result = join_lines(align_rows(queue_rows(queues), queue_alignments));
+    std::vector<std::string> remarks;
+    for (const queue_status& each : queues)
+        for (std::string& remark : remarks_on(each))
+            remarks.push_back(std::move(remark));
+    if (std::string unchecked = describe_unchecked(queues); !unchecked.empty())
+        remarks.push_back(std::move(unchecked));
+    for (const std::string& part : {join_lines(worker_lines(queues)), join_lines(remarks)})
+        result += part.empty() ? "" : "\n" + part;
+    return result;
+}
+
+std::string render_json(const queue_status& of) {
+    using object = nlohmann::ordered_json;
+    const auto or_null = [](const auto& value) { return value ? object(*value) : object(); };
+    object workers = object::array();
+    for (const worker_report& each : of.workers)
+        workers.push_back(to_json(each));
+    std::string line;
+    append_json(line, {{"queue", of.queue},
+                       {"state", name_of(of.state)},
+                       {"ready", or_null(of.ready)},
+                       {"running", or_null(of.total(&worker_report::running))},
+                       {"prefetched", or_null(of.total(&worker_report::prefetched))},
+                       {"waiting", or_null(of.waiting)},
+                       {"failed", or_null(of.failed)},
+                       {"paused", or_null(of.is_paused)},
+                       {"consumers", or_null(of.consumers)},
+                       {"other_consumers", or_null(of.other_consumers())},
+                       {"silent_workers", or_null(of.silent_workers)},
+                       {"workers", std::move(workers)}});
+    return line + "\n";
+}
+
+} // namespace taskwire::tools::status

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <common/console/text_table.hpp>
+#include <queues/stats/queue_status.hpp>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+/// The output of `status`, as pure functions.
+namespace taskwire::tools::status {
+
+/// For consumers that no worker accounts for. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
+/// query_stat/1.
+inline constexpr std::string_view dead_node_hint =
+    "if a cluster node has died, its consumers count until you start that node, or remove it with "
+    "rabbitmqctl forget_cluster_node";
+
+/// "?" if it is unknown.
+std::string spell_count(count number);
+
+/// The headings, and a row for each queue. A count that is only a lower bound ends in +.
+std::vector<text_row> queue_rows(const std::vector<queue_status>& queues);
+inline constexpr std::string_view queue_alignments = "<>>>>><";
+
+/// Below a line of headings; none if no worker has answered. With several queues, each names its
+/// own.
+std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
+
+/// Sentences about who has not answered, and why counts are unknown.
+std::vector<std::string> remarks_on(const queue_status& of);
+
+/// One line on what was not checked; "" unless a count is a lower bound for that reason.
+std::string describe_unchecked(const std::vector<queue_status>& queues);
+
+/// A warning about the tasks that a purge or a move cannot reach; "" if there are none.
+std::string describe_held_tasks(const queue_status& of);
+
+std::string render_text(const std::vector<queue_status>& queues);
+
+/// One line.
+std::string render_json(const queue_status& of);
+
+/// "1 task", "2 tasks"
+std::string count_of(std::uint64_t number, std::string_view noun);
+
+} // namespace taskwire::tools::status
