@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstdint>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// The queue `mails`, with one worker that runs two tasks.
 inline queue_status mails(std::uint64_t ready, std::uint64_t done) {
@@ -27,4 +27,4 @@ inline queue_status mails(std::uint64_t ready, std::uint64_t done) {
             .silent_workers = 0};
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -103,8 +103,8 @@ class canceller {
     asio::awaitable<int> search_queues() {
         const std::vector<std::string> names(1, queue_);
         reader_.refresh();
-        const std::vector<status::queue_status> found = co_await reader_.read(names);
-        const status::queue_status& state = found.front();
+        const std::vector<stats::queue_status> found = co_await reader_.read(names);
+        const stats::queue_status& state = found.front();
         if (state.problem)
             co_return session_.report_problems(found);
         session_.report_unchecked(found);
@@ -131,7 +131,7 @@ class canceller {
         co_return exit_status;
     }
 
-    void learn_from(const status::queue_status& state) {
+    void learn_from(const stats::queue_status& state) {
         failed_queue_ = reader_.failed_queue_for(queue_);
         for (const worker_report& each : state.workers) {
             if (options_.reader.failed_queue.empty() && !each.failed_queue.empty())
@@ -144,7 +144,7 @@ class canceller {
             session_.log().important_warning(
                 fmt::format("'{}' has {} outside the roll call, whose tasks cannot be cancelled; "
                             "they may be other clients, or on a dead node",
-                            queue_, status::count_of(other_consumer_count_, "consumer")));
+                            queue_, stats::count_of(other_consumer_count_, "consumer")));
     }
 
     asio::awaitable<int> search_queue(std::string name) {
@@ -340,7 +340,7 @@ class canceller {
             log.important_warning(fmt::format(
                 "not cancelled: {} that --then seems to have chained from a selected id; give "
                 "their own ids, ID.N, which -v lists",
-                status::count_of(chained_count_, "task")));
+                stats::count_of(chained_count_, "task")));
         const bool has_reached_all = workers_.has_reached_all() && other_consumer_count_ == 0;
         const std::string searched = fmt::format(
             "{} task of '{}'", has_reached_all ? "waiting or running" : "reachable", queue_);
@@ -359,7 +359,7 @@ class canceller {
         log.plain(
             fmt::format(
                 "{} {}: {}{}", options_.is_dry_run ? "found" : "cancelled",
-                status::count_of(search_.found_count(), "task"), fmt::join(states, ", "),
+                stats::count_of(search_.found_count(), "task"), fmt::join(states, ", "),
                 options_.is_dry_run || failed_queue_.empty() ? "" : "; moved to " + failed_queue_),
             exit_status != 0);
         return exit_status;
@@ -369,7 +369,7 @@ class canceller {
     const cancel_options& options_;
     std::string queue_;
     task_search search_;
-    status::status_reader reader_;
+    stats::status_reader reader_;
     cancel_call workers_;
     end_signals signals_;
     std::string failed_queue_;

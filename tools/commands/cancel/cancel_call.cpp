@@ -52,7 +52,7 @@ std::vector<task_selection> split_selection(task_selection selection) {
 
 } // namespace
 
-cancel_call::cancel_call(session& run, status::roll_call_locator& locator, std::string queue,
+cancel_call::cancel_call(session& run, stats::roll_call_locator& locator, std::string queue,
                          const task_selection& selection, std::chrono::milliseconds answer_time,
                          task_handler on_found)
     : session_(run),
@@ -124,8 +124,8 @@ asio::awaitable<void> cancel_call::ask() {
     request_.part.reset();
     if (request_.part_number < parts_.size())
         request_.part = parts_[request_.part_number];
-    status::roll_call call{.address = roll_call_queue_of(queue_),
-                           .question = make_cancel_question(request_)};
+    stats::roll_call call{.address = roll_call_queue_of(queue_),
+                          .question = make_cancel_question(request_)};
     try {
         co_await find_listeners(call);
         co_await caller_.ask(std::span(&call, 1), answer_time_);
@@ -145,10 +145,10 @@ asio::awaitable<void> cancel_call::ask() {
         problem_ = "cannot ask the workers: " +
                    advise(*call.refusal, session_.context(call.address)).problem;
     else if (call.answers.size() < call.listener_count)
-        problem_ = status::count_of(call.listener_count - call.answers.size(), "worker") +
+        problem_ = stats::count_of(call.listener_count - call.answers.size(), "worker") +
                    " did not answer in time (see --within)";
-    else if (call.coverage == status::roll_call_coverage::unknown)
-        problem_ = status::describe_gap(queue_, call.coverage);
+    else if (call.coverage == stats::roll_call_coverage::unknown)
+        problem_ = stats::describe_gap(queue_, call.coverage);
     std::erase_if(workers_, [this](const auto& each) {
         const participant& worker = each.second;
         const bool has_left = !worker.has_answered && problem_.empty();
@@ -158,8 +158,8 @@ asio::awaitable<void> cancel_call::ask() {
     });
 }
 
-asio::awaitable<void> cancel_call::find_listeners(status::roll_call& call) {
-    const status::roll_call_site site = co_await locator_.locate(queue_);
+asio::awaitable<void> cancel_call::find_listeners(stats::roll_call& call) {
+    const stats::roll_call_site site = co_await locator_.locate(queue_);
     call.address = site.address;
     call.listener_count = site.listener_count.value_or(0);
     call.coverage = site.coverage;
@@ -208,7 +208,7 @@ bool cancel_call::report() const {
         are_finished = false;
         log.error(
             fmt::format("worker {} is still ending {}", worker.name,
-                        status::count_of(worker.progress.ending, "cancelled task")),
+                        stats::count_of(worker.progress.ending, "cancelled task")),
             "a command may be slow to exit, or the failed queue may be full; see the worker's log");
     }
     return are_finished;

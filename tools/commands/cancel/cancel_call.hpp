@@ -23,7 +23,7 @@ class cancel_call {
     using task_handler = std::function<void(const found_task&, const std::string&)>;
 
     /// *Errors*: throws usage_error if the selection does not fit into a request.
-    cancel_call(session& run, status::roll_call_locator& locator, std::string queue,
+    cancel_call(session& run, stats::roll_call_locator& locator, std::string queue,
                 const task_selection& selection, std::chrono::milliseconds answer_time,
                 task_handler on_found);
 
@@ -47,7 +47,7 @@ class cancel_call {
 
   private:
     asio::awaitable<void> ask();
-    asio::awaitable<void> find_listeners(status::roll_call& call);
+    asio::awaitable<void> find_listeners(stats::roll_call& call);
     void add_answer(const worker_report& answer);
     /// The first part of the selection that some worker lacks.
     std::uint64_t next_part() const;
@@ -60,13 +60,13 @@ class cancel_call {
     };
 
     session& session_;
-    status::roll_call_locator& locator_;
+    stats::roll_call_locator& locator_;
     std::string queue_;
     std::chrono::milliseconds answer_time_;
     task_handler on_found_;
     std::vector<task_selection> parts_;
     cancel_request request_;
-    status::roll_caller caller_;
+    stats::roll_caller caller_;
     async_mutex asking_;
     wake_up closed_;
     std::map<std::string, participant> workers_;  // by id

@@ -10,7 +10,7 @@ namespace taskwire::tools::admin {
 
 struct cancel_options {
     shared_options shared;
-    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
+    stats::reader_options reader = {.retries = {}, .tries_round_delays = true};
     selection_options selected;
     task_selection selection;
     std::string queue;

@@ -28,7 +28,7 @@ constexpr std::chrono::milliseconds search_silence_max{1'000};
 
 struct delete_options {
     shared_options shared;
-    status::reader_options reader = {
+    stats::reader_options reader = {
         .retries = {}, .counts_leftovers = true, .tries_round_delays = true};
     bool takes_schedules = false;
     bool is_confirmed = false;
@@ -74,19 +74,19 @@ command_table table_of(delete_options& out) {
 }
 
 /// The queues to delete, with their counts.
-std::vector<text_row> parts_of(const status::queue_status& of) {
+std::vector<text_row> parts_of(const stats::queue_status& of) {
     std::vector<text_row> result;
     result.reserve(of.retry_queues.size() + 2);
     for (const auto& [name, count] : of.retry_queues)
-        result.push_back({name, status::spell_count(count)});
+        result.push_back({name, stats::spell_count(count)});
     if (!of.failed_queues.empty())
-        result.push_back({failed_queue_of(of.queue), status::spell_count(of.failed)});
+        result.push_back({failed_queue_of(of.queue), stats::spell_count(of.failed)});
     if (!of.problem)
-        result.push_back({of.queue, status::spell_count(of.ready)});
+        result.push_back({of.queue, stats::spell_count(of.ready)});
     return result;
 }
 
-std::string render_parts(const status::queue_status& of, const state_queues& state) {
+std::string render_parts(const stats::queue_status& of, const state_queues& state) {
     std::vector<text_row> rows = parts_of(of);
     if (state.has_schedule)
         rows.insert(rows.begin(), text_row{schedule_queue_of(of.queue), "-"});
@@ -97,11 +97,10 @@ std::string render_parts(const status::queue_status& of, const state_queues& sta
     return join_lines(align_rows(rows, "<>"));
 }
 
-std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
-                                           const state_queues& state,
+std::optional<advice> obstacle_to_deleting(const stats::queue_status& of, const state_queues& state,
                                            const delete_options& options) {
     const bool has_leftovers =
-        of.state == status::queue_state::missing &&
+        of.state == stats::queue_state::missing &&
         (of.is_paused == true || state.has_schedule || !state.of_limits.empty() ||
          !state.limits_in_use.empty() || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
@@ -109,19 +108,19 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
     if (workers > 0)
         return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                  status::count_of(workers, "worker")),
+                                  stats::count_of(workers, "worker")),
                       "stop them first; taskwire status lists the workers", exit_code::temporary};
     if (of.consumers > 0U)
         return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                  status::count_of(of.consumers.value_or(0), "consumer")),
-                      fmt::format("stop them first; {}", status::dead_node_hint),
+                                  stats::count_of(of.consumers.value_or(0), "consumer")),
+                      fmt::format("stop them first; {}", stats::dead_node_hint),
                       exit_code::temporary};
     if (!state.limits_in_use.empty())
         return advice{
             fmt::format("nothing was deleted: workers are using '{}'", state.limits_in_use.front()),
             "stop all workers with that limit first", exit_code::temporary};
-    if (of.coverage != status::roll_call_coverage::complete)
-        return advice{"nothing was deleted: " + status::describe_gap(of.queue, of.coverage),
+    if (of.coverage != stats::roll_call_coverage::complete)
+        return advice{"nothing was deleted: " + stats::describe_gap(of.queue, of.coverage),
                       "try again when that node is running", exit_code::unavailable};
     if (!of.notes.empty())
         return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
@@ -134,7 +133,7 @@ std::optional<advice> obstacle_to_deleting(const status::queue_status& of,
     return std::nullopt;
 }
 
-std::uint64_t task_count_of(const status::queue_status& of) {
+std::uint64_t task_count_of(const stats::queue_status& of) {
     return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
 }
 
@@ -196,7 +195,7 @@ asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
 /// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
 /// missing queue.
 asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
-                                        const status::queue_status& of) {
+                                        const stats::queue_status& of) {
     if (!of.is_complete() && of.ready > 0U && of.ready <= searched_count_max) {
         co_await by.disconnect(); // connections may be limited
         const client on = co_await run.pool().open_main();
@@ -243,7 +242,7 @@ asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::stri
 
 /// Deletes the failed tasks of this queue, and the failed queue unless others use it.
 asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
-                                         const status::queue_status& of, failed_counts& counts) {
+                                         const stats::queue_status& of, failed_counts& counts) {
     const std::string name = failed_queue_of(of.queue);
     if (of.failed != 0U) {
         co_await by.disconnect();
@@ -268,7 +267,7 @@ asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
     co_return to_int(exit_code::ok);
 }
 
-asio::awaitable<int> delete_parts(session& run, control_channel& by, const status::queue_status& of,
+asio::awaitable<int> delete_parts(session& run, control_channel& by, const stats::queue_status& of,
                                   const state_queues& state) {
     std::vector<std::string> parts;
     for (const text_row& each : parts_of(of))
@@ -290,9 +289,9 @@ asio::awaitable<int> delete_parts(session& run, control_channel& by, const statu
     if (!of.failed_queues.empty())
         exit_status = co_await delete_failed_queue(run, by, of, failed);
     run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
-                                of.queue, status::spell_count(of.ready.value_or(0)),
-                                status::spell_count(of.waiting),
-                                status::spell_count(failed.deleted)));
+                                of.queue, stats::spell_count(of.ready.value_or(0)),
+                                stats::spell_count(of.waiting),
+                                stats::spell_count(failed.deleted)));
     if (!of.is_complete())
         run.log().info(fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
                                    "'{0}.retry.*' may remain; delete finds those with --api-url",
@@ -300,13 +299,13 @@ asio::awaitable<int> delete_parts(session& run, control_channel& by, const statu
     co_return exit_status;
 }
 
-asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
+asio::awaitable<int> delete_queue(session& run, stats::status_reader& reader,
                                   std::vector<std::string> names, const delete_options& options) {
     control_channel& by = reader.connection();
     std::optional<advice> obstacle = co_await check_for_owner(by, names.front());
     if (obstacle)
         co_return run.fail(*obstacle);
-    std::vector<status::queue_status> found = co_await reader.read(names);
+    std::vector<stats::queue_status> found = co_await reader.read(names);
     state_queues state = co_await find_state_queues(reader, found.front());
     const std::uint64_t shown = task_count_of(found.front());
     if (!options.is_confirmed && !obstacle_to_deleting(found.front(), state, options)) {
@@ -319,11 +318,11 @@ asio::awaitable<int> delete_queue(session& run, status::status_reader& reader,
         found = co_await reader.read(names);
         state = co_await find_state_queues(reader, found.front());
     }
-    const status::queue_status& of = found.front();
+    const stats::queue_status& of = found.front();
     obstacle = obstacle_to_deleting(of, state, options);
     if (!obstacle && task_count_of(of) > shown)
         obstacle = {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
-                                status::count_of(task_count_of(of), "task"), shown),
+                                stats::count_of(task_count_of(of), "task"), shown),
                     "stop its producers first", exit_code::temporary};
     if (obstacle)
         co_return run.fail(*obstacle);
@@ -344,7 +343,7 @@ int run_delete(const invocation& call) {
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
         run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
-    status::status_reader reader(run.pool(), options.reader);
+    stats::status_reader reader(run.pool(), options.reader);
     return run.run(delete_queue(run, reader, *queues, options));
 }
 

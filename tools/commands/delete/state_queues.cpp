@@ -17,7 +17,7 @@ bool is_out_of_reach(const error& why, const std::string& queue, const control_c
            (why.code() == reply_code::internal_error && refusal_may_overflow(queue, by.broker()));
 }
 
-asio::awaitable<bool> has_schedule_queue(control_channel& by, const status::queue_status& of) {
+asio::awaitable<bool> has_schedule_queue(control_channel& by, const stats::queue_status& of) {
     const std::string name = schedule_queue_of(of.queue);
     if (name.size() > short_string_size_max)
         co_return false;
@@ -72,10 +72,10 @@ std::vector<limit_queues> limits_named(const std::string& queue) {
 
 } // namespace
 
-asio::awaitable<state_queues> find_state_queues(status::status_reader& reader,
-                                                const status::queue_status& of) {
+asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
+                                                const stats::queue_status& of) {
     state_queues result;
-    if (of.problem && of.state != status::queue_state::missing)
+    if (of.problem && of.state != stats::queue_state::missing)
         co_return result;
     const std::vector<limit_queues> limits = limits_named(of.queue);
     std::set<std::string> candidates{schedule_queue_of(of.queue)};

@@ -15,7 +15,7 @@ struct state_queues {
 };
 
 /// Leaves out those that the user may not delete, or that only have the same name.
-asio::awaitable<state_queues> find_state_queues(status::status_reader& reader,
-                                                const status::queue_status& of);
+asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
+                                                const stats::queue_status& of);
 
 } // namespace taskwire::tools::admin

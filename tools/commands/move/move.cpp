@@ -35,7 +35,7 @@ bool is_waiting_retry(const delivery& task) {
 }
 
 /// The longest delay comes first, so that a task that fails again is not moved twice.
-std::vector<std::string> occupied_retry_queues(const status::queue_status& found) {
+std::vector<std::string> occupied_retry_queues(const stats::queue_status& found) {
     std::vector<std::string> queues;
     for (const auto& [name, count] : found.retry_queues)
         if (count > 0 && !is_lease_of(found.queue, name))
@@ -104,8 +104,8 @@ class mover {
     asio::awaitable<int> read_sources(client source) {
         std::vector<std::string> queues(1, from_);
         if (options_.takes_retries) {
-            const std::vector<status::queue_status> found =
-                co_await reader_.read(queues, status::rigor::light);
+            const std::vector<stats::queue_status> found =
+                co_await reader_.read(queues, stats::rigor::light);
             co_await reader_.rest();
             if (found.front().problem)
                 co_return session_.report_problems(found);
@@ -276,17 +276,17 @@ class mover {
 
     asio::awaitable<void> report_remaining_tasks() {
         const std::vector<std::string> names(1, from_);
-        std::vector<status::queue_status> found(1);
+        std::vector<stats::queue_status> found(1);
         try {
-            found = co_await reader_.read(names, status::rigor::light);
+            found = co_await reader_.read(names, stats::rigor::light);
         } catch (const management::api_error& fault) {
             session_.log().warning(fault.what());
         } catch (const error& fault) {
             session_.log().detail(fault.what());
         }
-        const status::queue_status& left = found.front();
+        const stats::queue_status& left = found.front();
         reporter& log = session_.log();
-        if (const std::string held = status::describe_held_tasks(left); !held.empty())
+        if (const std::string held = stats::describe_held_tasks(left); !held.empty())
             log.warning(held);
         session_.report_unchecked(found);
         if (!left.waiting)
@@ -295,7 +295,7 @@ class mover {
         else if (*left.waiting > 0)
             log.warning(fmt::format("'{}' still has {} waiting for a retry or a delay; to take "
                                     "them along, run this with the same options:",
-                                    from_, status::count_of(*left.waiting, "task")));
+                                    from_, stats::count_of(*left.waiting, "task")));
         for (const auto& [queue, count] : left.retry_queues)
             if (count > 0)
                 log.plain("  taskwire move " + shell_operands({queue, target_.name()}));
@@ -310,7 +310,7 @@ class mover {
     move_target& target_;
     std::unique_ptr<browse::queue_pass> pass_;
     task_search search_;
-    status::status_reader reader_;
+    stats::status_reader reader_;
     std::uint32_t room_ = 0;                   // in the current group
     std::vector<browse::read_task> confirmed_; // of that group
     std::optional<advice> problem_;

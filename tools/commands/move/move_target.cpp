@@ -216,7 +216,7 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
         co_return std::nullopt;
     const std::string kept =
         fmt::format("the source queue keeps the last {}, which may now be in both queues",
-                    status::count_of(confirmed_count, "task"));
+                    stats::count_of(confirmed_count, "task"));
     if (has_readers_)
         co_return advice{
             fmt::format(
@@ -246,8 +246,8 @@ asio::awaitable<void> move_target::look_for_workers() {
     if (has_readers_)
         co_return;
     try {
-        status::roll_call_locator locator(by_);
-        const status::roll_call_site site = co_await locator.locate(queue_);
+        stats::roll_call_locator locator(by_);
+        const stats::roll_call_site site = co_await locator.locate(queue_);
         has_readers_ = site.is_in_use();
         if (has_readers_) {
             const bool is_paused = co_await read_pause(by_, queue_);

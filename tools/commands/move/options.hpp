@@ -13,7 +13,7 @@ namespace taskwire::tools::admin {
 struct move_options {
     shared_options shared;
     shared_options target; // only its URL
-    status::reader_options reader = {.retries = {}, .tries_round_delays = true};
+    stats::reader_options reader = {.retries = {}, .tries_round_delays = true};
     std::optional<std::uint64_t> count;
     selection_options selected;
     task_selection selection;

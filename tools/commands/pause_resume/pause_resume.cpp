@@ -14,8 +14,8 @@ namespace {
 
 struct pause_options {
     shared_options shared;
-    status::reader_options reader = {
-        .retries = {}, .after_roll_call = [](status::queue_status&) { return false; }};
+    stats::reader_options reader = {.retries = {},
+                                    .after_roll_call = [](stats::queue_status&) { return false; }};
 };
 
 command_help pause_help() {
@@ -56,8 +56,8 @@ command_table table_of(pause_options& out, bool pauses) {
                       std::move(options), out.shared);
 }
 
-void report_change(reporter& log, const status::queue_status& after, bool pauses) {
-    using status::count_of;
+void report_change(reporter& log, const stats::queue_status& after, bool pauses) {
+    using stats::count_of;
     const auto informed = static_cast<std::uint64_t>(
         std::ranges::count(after.workers, pauses, &worker_report::is_paused));
     const std::uint64_t running = after.sum(&worker_report::running);
@@ -87,9 +87,9 @@ void report_change(reporter& log, const status::queue_status& after, bool pauses
 /// after a node has crashed. Its workers read the marker when they declare the queue of the roll
 /// call again.
 asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& by,
-                                                 const status::queue_status& sample) {
+                                                 const stats::queue_status& sample) {
     const std::string& queue = sample.queue;
-    const bool is_silent = sample.coverage == status::roll_call_coverage::unknown;
+    const bool is_silent = sample.coverage == stats::roll_call_coverage::unknown;
     const std::string address = is_silent ? roll_call_queue_of(queue) : sample.roll_call_queue;
     const spec::queue::delete_ request{.queue = address};
     try {
@@ -102,11 +102,11 @@ asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel&
 }
 
 /// The second roll call is the announcement.
-asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
+asio::awaitable<int> change_pause(session& run, stats::status_reader& reader,
                                   std::vector<std::string> names, bool pauses) {
-    const std::vector<status::queue_status> before = co_await reader.read(names);
-    const bool is_typo = std::ranges::any_of(before, [](const status::queue_status& each) {
-        return each.state == status::queue_state::missing && each.is_paused != true;
+    const std::vector<stats::queue_status> before = co_await reader.read(names);
+    const bool is_typo = std::ranges::any_of(before, [](const stats::queue_status& each) {
+        return each.state == stats::queue_state::missing && each.is_paused != true;
     });
     if (is_typo) {
         const int exit_status = run.report_problems(before);
@@ -119,8 +119,8 @@ asio::awaitable<int> change_pause(session& run, status::status_reader& reader,
     for (const std::string& each : names)
         co_await write_pause(reader.connection(), each, pauses);
     reader.refresh();
-    const std::vector<status::queue_status> after = co_await reader.read(names);
-    for (const status::queue_status& each : after) {
+    const std::vector<stats::queue_status> after = co_await reader.read(names);
+    for (const stats::queue_status& each : after) {
         report_change(run.log(), each, pauses);
         if (!each.silent_workers)
             co_await announce_without_roll_call(run.log(), reader.connection(), each);
@@ -134,7 +134,7 @@ int run_change(const invocation& call, bool pauses) {
     if (!queues)
         return to_int(exit_code::ok);
     session run(call, options.shared);
-    status::status_reader reader(run.pool(), options.reader);
+    stats::status_reader reader(run.pool(), options.reader);
     return run.run(change_pause(run, reader, *queues, pauses));
 }
 

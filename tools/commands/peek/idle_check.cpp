@@ -15,12 +15,12 @@ constexpr std::chrono::milliseconds steady_time{200};
 constexpr std::chrono::seconds idle_answer_time{1};
 
 asio::awaitable<std::vector<worker_report>> ask_workers_at(control_channel& by,
-                                                           status::roll_call_site site) {
-    status::roll_call call{site.address, site.listener_count.value_or(0)};
+                                                           stats::roll_call_site site) {
+    stats::roll_call call{site.address, site.listener_count.value_or(0)};
     if (call.listener_count == 0)
         co_return call.answers;
     co_await by.disconnect(); // the roll call needs a connection
-    status::roll_caller caller(by.pool());
+    stats::roll_caller caller(by.pool());
     co_await caller.ask(std::span(&call, 1), idle_answer_time);
     co_await by.pool().disconnect(purpose::control);
     if (call.refusal)
@@ -35,10 +35,10 @@ asio::awaitable<bool> is_queue_idle(control_channel& by, std::string queue) {
         const auto before = co_await read_counts(by, queue);
         if (!before)
             co_return false;
-        status::queue_status found{.queue = queue, .consumers = before->consumers};
-        status::roll_call_locator locator(by);
-        const status::roll_call_site site = co_await locator.locate(queue);
-        if (site.coverage == status::roll_call_coverage::unknown)
+        stats::queue_status found{.queue = queue, .consumers = before->consumers};
+        stats::roll_call_locator locator(by);
+        const stats::roll_call_site site = co_await locator.locate(queue);
+        if (site.coverage == stats::roll_call_coverage::unknown)
             co_return false;
         found.workers = co_await ask_workers_at(by, site);
         if (found.other_consumers() != 0U ||

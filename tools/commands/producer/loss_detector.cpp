@@ -7,7 +7,7 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-std::string likely_cause(const status::queue_status& queue) {
+std::string likely_cause(const stats::queue_status& queue) {
     if (std::ranges::any_of(queue.workers, [](const auto& each) { return each.replies == false; }))
         return "a worker without --reply may have run them, or they were moved or purged";
     return std::string("the workers may lack --reply, or the tasks were moved or purged") +
@@ -16,10 +16,10 @@ std::string likely_cause(const status::queue_status& queue) {
 
 } // namespace
 
-loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint64_t awaited,
+loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64_t awaited,
                                           time_point now) {
     using kind = verdict::kind;
-    const bool is_deleted = queue.state == status::queue_state::missing;
+    const bool is_deleted = queue.state == stats::queue_state::missing;
     if (is_deleted) { // its workers and retries may remain
         queue.problem.reset();
         queue.ready = queue.consumers = 0;
@@ -32,7 +32,7 @@ loss_detector::verdict loss_detector::add(status::queue_status queue, std::uint6
     completion_.add({queue});
     if (!completion_.is_empty()) {
         reset();
-        std::string why = status::why_uncertain(queue);
+        std::string why = stats::why_uncertain(queue);
         return {why.empty() ? kind::pending : kind::unknown, std::move(why)};
     }
     const bool may_be_leased = has_seen_other_consumer_ && !queue.is_complete();
@@ -81,11 +81,11 @@ void loss_detector::reset() {
     is_in_grace_ = false;
 }
 
-status::rigor loss_detector::next_rigor() const {
-    return is_in_grace_ ? status::rigor::light : completion_.next_rigor();
+stats::rigor loss_detector::next_rigor() const {
+    return is_in_grace_ ? stats::rigor::light : completion_.next_rigor();
 }
 
-std::uint64_t loss_detector::count_new_failures(const status::queue_status& queue) {
+std::uint64_t loss_detector::count_new_failures(const stats::queue_status& queue) {
     std::uint64_t result = 0;
     for (const auto& [name, length] : queue.failed_queues)
         result += length - std::min(length, baseline_.try_emplace(name, length).first->second);

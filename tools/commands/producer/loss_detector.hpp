@@ -40,22 +40,22 @@ class loss_detector {
     /// What has kept replies to the awaited tasks from their queue; "" if nothing is known.
     void set_reply_outage(std::string description) { reply_outage_ = std::move(description); }
     /// `queue` is without the running tasks of other producers.
-    verdict add(status::queue_status queue, std::uint64_t awaited, time_point now);
+    verdict add(stats::queue_status queue, std::uint64_t awaited, time_point now);
     /// Call it for each answer to a roll call, before add().
     void count_unanswered(const worker_report& worker, const std::string& reply_queue);
     void on_failed_result() { ++explained_count_; }
     /// Earlier samples prove nothing any more.
     void reset();
-    status::rigor next_rigor() const;
+    stats::rigor next_rigor() const;
 
   private:
-    std::uint64_t count_new_failures(const status::queue_status& queue);
+    std::uint64_t count_new_failures(const stats::queue_status& queue);
 
     std::chrono::milliseconds grace_;
-    status::completion completion_;
+    stats::completion completion_;
     std::optional<time_point> grace_end_;
     bool is_in_grace_ = false;
-    status::queue_lengths baseline_;
+    stats::queue_lengths baseline_;
     std::uint64_t explained_count_ = 0;             // of failed tasks that are not awaited any more
     std::map<std::string, std::uint64_t> reported_; // unanswered tasks, by worker and reply queue
     std::uint64_t unanswered_count_ = 0;            // of those that are still awaited

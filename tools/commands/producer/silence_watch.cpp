@@ -38,10 +38,10 @@ bool is_recognizable(const std::string& id) {
     });
 }
 
-status::reader_options
+stats::reader_options
 reader_options_for(const producer_options& options,
-                   std::function<bool(status::queue_status&)> after_roll_call) {
-    status::reader_options result;
+                   std::function<bool(stats::queue_status&)> after_roll_call) {
+    stats::reader_options result;
     result.api_url = options.api_url;
     result.counts_leftovers = true;
     result.follows_workers = true;
@@ -164,14 +164,14 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     const bool has_backlog = counts && counts->ready > 0;
     // A backlog needs one roll call to explain it, and another when consumers come or go.
     if (!has_backlog || counts->consumers != consumers_) {
-        const status::rigor how = detector_.next_rigor();
+        const stats::rigor how = detector_.next_rigor();
         const std::vector<std::string> names{options_.queue};
-        const std::vector<status::queue_status> found = co_await reader_.read(names, how);
+        const std::vector<stats::queue_status> found = co_await reader_.read(names, how);
         consumers_ = found.front().consumers;
         explain_silence(found.front());
         for (const worker_report& each : found.front().workers)
             detector_.count_unanswered(each, replies_.latest_queue());
-        if (how == status::rigor::exhaustive) {
+        if (how == stats::rigor::exhaustive) {
             const bool is_drained = co_await replies_.is_drained();
             if (!is_drained)
                 detector_.reset();
@@ -188,8 +188,8 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     co_return result;
 }
 
-void silence_watch::explain_silence(const status::queue_status& queue) {
-    if (const std::string why = status::why_stalled(queue); !why.empty())
+void silence_watch::explain_silence(const stats::queue_status& queue) {
+    if (const std::string why = stats::why_stalled(queue); !why.empty())
         log_.warning_once(why + (queue.is_paused == true ? "" : " with --reply"));
     for (const worker_report& each : queue.workers)
         if (each.replies == false)
@@ -206,7 +206,7 @@ void silence_watch::explain_silence(const status::queue_status& queue) {
 
 /// Leaves out the running tasks if their ids show that none is awaited. Returns true if the tasks
 /// can then only be in the retry queues.
-bool silence_watch::drop_foreign_tasks(status::queue_status& queue) const {
+bool silence_watch::drop_foreign_tasks(stats::queue_status& queue) const {
     std::multiset<std::string> running;
     for (const worker_report& worker : queue.workers)
         for (const worker_report::running_task& each : worker.oldest_tasks)

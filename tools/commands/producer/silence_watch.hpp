@@ -40,8 +40,8 @@ class silence_watch {
     bool is_due() const;
     asio::awaitable<void> check();
     asio::awaitable<verdict> sample();
-    void explain_silence(const status::queue_status& queue);
-    bool drop_foreign_tasks(status::queue_status& queue) const;
+    void explain_silence(const stats::queue_status& queue);
+    bool drop_foreign_tasks(stats::queue_status& queue) const;
 
     const producer_options& options_;
     const connect_options& to_;
@@ -49,13 +49,13 @@ class silence_watch {
     const task_ledger& ledger_;
     reply_consumer& replies_;
     loss_handler on_missing_;
-    status::status_reader reader_;
+    stats::status_reader reader_;
     loss_detector detector_{options_.wait_grace};
     wake_up stopped_;
     clock::time_point silent_since_; // the last reply, or when there was none to wait for
     clock::time_point next_check_;
     std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
-    status::count consumers_;       // at the last roll call of this silence
+    stats::count consumers_;        // at the last roll call of this silence
     bool is_stopped_ = false;
 };
 

@@ -14,7 +14,7 @@ namespace {
 
 struct purge_options {
     shared_options shared;
-    status::reader_options reader;
+    stats::reader_options reader;
     bool takes_ready = false;
     bool takes_waiting = false;
     bool takes_failed = false;
@@ -51,15 +51,15 @@ command_table table_of(purge_options& out) {
 }
 
 /// "3 ready, 2 waiting and 0 failed", as far as the options include them.
-std::string spell_selection(const purge_options& options, status::count ready,
-                            status::count waiting, status::count failed) {
+std::string spell_selection(const purge_options& options, stats::count ready, stats::count waiting,
+                            stats::count failed) {
     std::vector<std::string> parts;
     if (options.takes_ready)
-        parts.push_back(status::spell_count(ready) + " ready");
+        parts.push_back(stats::spell_count(ready) + " ready");
     if (options.takes_waiting)
-        parts.push_back(status::spell_count(waiting) + " waiting");
+        parts.push_back(stats::spell_count(waiting) + " waiting");
     if (options.takes_failed)
-        parts.push_back(status::spell_count(failed) + " failed");
+        parts.push_back(stats::spell_count(failed) + " failed");
     return fmt::format("{}{}{}", fmt::join(parts.begin(), parts.end() - 1, ", "),
                        parts.size() > 1 ? " and " : "", parts.back());
 }
@@ -74,10 +74,10 @@ asio::awaitable<std::uint64_t> purge_queues(control_channel& by, std::vector<std
     co_return count;
 }
 
-asio::awaitable<int> purge(session& run, status::status_reader& reader,
-                           const purge_options& options, std::vector<std::string> names) {
-    const std::vector<status::queue_status> found = co_await reader.read(names);
-    const status::queue_status& of = found.front();
+asio::awaitable<int> purge(session& run, stats::status_reader& reader, const purge_options& options,
+                           std::vector<std::string> names) {
+    const std::vector<stats::queue_status> found = co_await reader.read(names);
+    const stats::queue_status& of = found.front();
     if (of.problem)
         co_return run.report_problems(found);
     if ((options.takes_waiting && !of.waiting) || (options.takes_failed && !of.failed)) {
@@ -86,7 +86,7 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
     }
     if (!options.is_confirmed) {
         const std::string question =
-            fmt::format("{}\ndelete the {} tasks of '{}'?", status::render_text(found),
+            fmt::format("{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
                         spell_selection(options, of.ready, of.waiting, of.failed), of.queue);
         const bool is_wanted = co_await run.confirm_deletion(question);
         if (!is_wanted)
@@ -110,17 +110,17 @@ asio::awaitable<int> purge(session& run, status::status_reader& reader,
         fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
     if (options.takes_waiting && options.is_confirmed)
         run.report_unchecked(found);
-    if (const std::string held = status::describe_held_tasks(of);
+    if (const std::string held = stats::describe_held_tasks(of);
         options.takes_ready && !held.empty())
         run.log().warning(held);
     if (!options.takes_ready && of.ready > 0U)
         run.log().important_warning(
             fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
-                        status::count_of(of.ready.value_or(0), "ready task")));
+                        stats::count_of(of.ready.value_or(0), "ready task")));
     if (!options.takes_waiting && of.waiting.value_or(0) > 0)
         run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
                                    "deletes those too",
-                                   of.queue, status::count_of(of.waiting.value_or(0), "task")));
+                                   of.queue, stats::count_of(of.waiting.value_or(0), "task")));
     co_return to_int(exit_code::ok);
 }
 
@@ -146,7 +146,7 @@ int run_purge(const invocation& call) {
         throw usage_error("purge needs --yes when stdin is not a terminal");
     session run(call, options.shared);
     options.reader.tries_round_delays = options.takes_waiting;
-    status::status_reader reader(run.pool(), options.reader);
+    stats::status_reader reader(run.pool(), options.reader);
     return run.run(purge(run, reader, options, *queues));
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 struct status_options {
     shared_options shared;
-    status::reader_options reader;
+    stats::reader_options reader;
     bool is_json = false;
 };
 
@@ -42,14 +42,14 @@ command_table table_of(status_options& out) {
     return table;
 }
 
-asio::awaitable<int> show_status(session& run, status::status_reader& reader,
+asio::awaitable<int> show_status(session& run, stats::status_reader& reader,
                                  std::vector<std::string> names, bool is_json) {
-    const std::vector<status::queue_status> queues = co_await reader.read(names);
-    std::string text = is_json ? "" : status::render_text(queues);
-    for (const status::queue_status& each : queues) {
+    const std::vector<stats::queue_status> queues = co_await reader.read(names);
+    std::string text = is_json ? "" : stats::render_text(queues);
+    for (const stats::queue_status& each : queues) {
         if (!is_json)
             break;
-        text += status::render_json(each);
+        text += stats::render_json(each);
         for (const std::string& note : each.notes)
             run.log().warning(note);
     }
@@ -67,7 +67,7 @@ int run_status(const invocation& call) {
         return to_int(exit_code::ok);
     require_queue_or_api(*queues, options.reader);
     session run(call, options.shared);
-    status::status_reader reader(run.pool(), options.reader);
+    stats::status_reader reader(run.pool(), options.reader);
     return run.run(show_status(run, reader, *queues, options.is_json));
 }
 

@@ -21,7 +21,7 @@ namespace {
 
 struct top_options {
     shared_options shared;
-    status::reader_options reader;
+    stats::reader_options reader;
     std::chrono::milliseconds interval{1'000};
     std::optional<std::uint64_t> sample_count;
 };
@@ -70,7 +70,7 @@ class live_view {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);
         if (!queues_.empty() &&
-            std::ranges::all_of(state_.queues, &status::queue_status::is_mistaken))
+            std::ranges::all_of(state_.queues, &stats::queue_status::is_mistaken))
             co_return session_.report_problems(state_.queues);
         open();
         for (std::uint64_t count = 1; !is_stopped_; ++count) {
@@ -104,7 +104,7 @@ class live_view {
         screen_.emplace(
             session_.executor(),
             [this, has_color = out.color](std::size_t width, std::size_t height) {
-                return status::render_screen(state_, {width, height}, has_color);
+                return stats::render_screen(state_, {width, height}, has_color);
             },
             [this](char key) {
                 if (key == 'q' || key == 'Q')
@@ -122,31 +122,31 @@ class live_view {
         } catch (const error& fault) {
             state_.outage = advise(fault, session_.context({})).problem;
         }
-        for (status::queue_status& each : state_.queues)
-            each = {.queue = each.queue, .state = status::queue_state::unavailable};
+        for (stats::queue_status& each : state_.queues)
+            each = {.queue = each.queue, .state = stats::queue_state::unavailable};
     }
 
     /// Returns false if the reader of stdout has gone.
     bool show() {
         state_.time = fmt::format("{:%T}", fmt::localtime(std::time(nullptr)));
-        std::map<std::string, status::trend> before = std::exchange(trends_, {});
+        std::map<std::string, stats::trend> before = std::exchange(trends_, {});
         state_.trends.clear();
-        for (const status::queue_status& each : state_.queues) {
-            status::trend& next = state_.trends.emplace_back(before[each.queue]);
+        for (const stats::queue_status& each : state_.queues) {
+            stats::trend& next = state_.trends.emplace_back(before[each.queue]);
             next.add(each, std::chrono::steady_clock::now());
             trends_[each.queue] = next;
         }
         if (screen_)
             screen_->redraw();
-        return screen_ || print(status::render_plain(state_));
+        return screen_ || print(stats::render_plain(state_));
     }
 
     session& session_;
     const top_options& options_;
     std::vector<std::string> queues_;
-    status::status_reader reader_;
-    status::top_state state_;
-    std::map<std::string, status::trend> trends_; // by name, because listed queues come and go
+    stats::status_reader reader_;
+    stats::top_state state_;
+    std::map<std::string, stats::trend> trends_; // by name, because listed queues come and go
     end_signals signals_;
     wake_up next_sample_;
     std::optional<full_screen> screen_;

@@ -13,7 +13,7 @@
 #include <span>
 #include <tuple>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -272,4 +272,4 @@ std::string render_plain(const top_state& state) {
     return result;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

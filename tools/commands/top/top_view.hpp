@@ -8,7 +8,7 @@
 #include <vector>
 
 /// The output of `top`, as pure functions.
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 struct top_state {
     std::string broker = {}; // its hosts
@@ -29,4 +29,4 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
 /// A line for each queue, for a log or a pipe.
 std::string render_plain(const top_state& state);
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

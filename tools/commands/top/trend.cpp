@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 void trend::add(const queue_status& now, time_point at) {
     sample next{at, now.ready, {}, {}};
@@ -107,4 +107,4 @@ std::vector<std::optional<double>> trend::throughputs() const {
     return result;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

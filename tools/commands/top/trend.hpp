@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// How one queue has changed over its last samples. The broker has no counters for AMQP clients, so
 /// tasks out are those that workers report as finished, and tasks in are those plus the growth.
@@ -53,4 +53,4 @@ class trend {
     std::map<std::string, std::uint64_t> finished_by_worker_;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -270,7 +270,7 @@ asio::awaitable<std::vector<audit::rung>> audit::find_unused(std::string queue) 
     std::vector<std::string> names;
     if (api_) {
         const std::vector<std::string> prefixes(1, queue + ".retry.");
-        const auto listing = co_await status::vhost_listing::read(*api_, prefixes);
+        const auto listing = co_await stats::vhost_listing::read(*api_, prefixes);
         std::ranges::copy(listing.timer_queues_of(queue), std::back_inserter(names));
     } else {
         std::vector<std::chrono::milliseconds> times = round_delays();

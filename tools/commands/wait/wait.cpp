@@ -24,7 +24,7 @@ constexpr std::chrono::seconds stall_time_min{3};
 
 struct wait_options {
     shared_options shared;
-    status::reader_options reader = {.retries = {}, .follows_workers = true};
+    stats::reader_options reader = {.retries = {}, .follows_workers = true};
     std::optional<std::chrono::milliseconds> timeout;
 };
 
@@ -62,20 +62,20 @@ command_table table_of(wait_options& out) {
 }
 
 /// "7 ready, 2 running, 0 waiting, 1 failed; mails is paused"
-std::string describe_progress(const std::vector<status::queue_status>& queues) {
+std::string describe_progress(const std::vector<stats::queue_status>& queues) {
     const auto total = [&queues](auto count_in) {
-        status::count sum = 0;
-        for (const status::queue_status& each : queues) {
-            const status::count part = std::invoke(count_in, each);
-            sum = sum && part ? status::count(*sum + *part) : std::nullopt;
+        stats::count sum = 0;
+        for (const stats::queue_status& each : queues) {
+            const stats::count part = std::invoke(count_in, each);
+            sum = sum && part ? stats::count(*sum + *part) : std::nullopt;
         }
-        return status::spell_count(sum);
+        return stats::spell_count(sum);
     };
     std::string result = fmt::format(
-        "{} ready, {} running, {} waiting, {} failed", total(&status::queue_status::ready),
+        "{} ready, {} running, {} waiting, {} failed", total(&stats::queue_status::ready),
         total([](const auto& each) { return each.total(&worker_report::running); }),
-        total(&status::queue_status::waiting), total(&status::queue_status::failed));
-    for (const status::queue_status& each : queues)
+        total(&stats::queue_status::waiting), total(&stats::queue_status::failed));
+    for (const stats::queue_status& each : queues)
         if (each.is_paused == true)
             result += fmt::format("; {} is paused", each.queue);
         else if (each.ready > 0U && each.total(&worker_report::slots) == 0U)
@@ -98,7 +98,7 @@ class waiter {
         start_deadline();
         while (!is_stopped_) {
             co_await sample();
-            if (std::ranges::any_of(queues_, &status::queue_status::is_mistaken))
+            if (std::ranges::any_of(queues_, &stats::queue_status::is_mistaken))
                 co_return session_.report_problems(queues_);
             if (completion_.is_done())
                 co_return report_end();
@@ -159,7 +159,7 @@ class waiter {
     }
 
     void await_hidden_tasks() {
-        for (const status::queue_status& each : queues_) {
+        for (const stats::queue_status& each : queues_) {
             hidden_[each.queue].add(each, std::chrono::steady_clock::now());
             if (hidden_[each.queue].size() == 0 || !completion_.is_empty())
                 continue;
@@ -171,8 +171,8 @@ class waiter {
         }
     }
 
-    void report_stall(const status::queue_status& queue) {
-        const std::string why = status::why_stalled(queue);
+    void report_stall(const stats::queue_status& queue) {
+        const std::string why = stats::why_stalled(queue);
         const auto now = redrawn_line::clock::now();
         if (why.empty())
             stalled_since_.erase(queue.queue);
@@ -182,9 +182,9 @@ class waiter {
 
     void show() {
         reporter& log = session_.log();
-        for (const status::queue_status& each : queues_) {
+        for (const stats::queue_status& each : queues_) {
             report_stall(each);
-            if (const std::string why = status::why_uncertain(each);
+            if (const std::string why = stats::why_uncertain(each);
                 !why.empty() && !each.is_mistaken())
                 log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
                                              each.queue, why));
@@ -197,7 +197,7 @@ class waiter {
     int report_end() {
         session_.report_unchecked(queues_);
         exit_code result = exit_code::ok;
-        for (const status::queue_status& each : queues_) {
+        for (const stats::queue_status& each : queues_) {
             for (const auto& [name, count] : each.failed_queues) {
                 if (count == 0)
                     continue;
@@ -205,7 +205,7 @@ class waiter {
                                                ? ""
                                                : "--failed-queue=" + shell_word(name) + " ";
                 session_.log().error(
-                    fmt::format("'{}' holds {}", name, status::count_of(count, "failed task")),
+                    fmt::format("'{}' holds {}", name, stats::count_of(count, "failed task")),
                     "see: taskwire failed " + option + shell_operands({each.queue}));
                 result = exit_code::failed_tasks;
             }
@@ -216,11 +216,11 @@ class waiter {
     session& session_;
     const wait_options& options_;
     std::vector<std::string> names_;
-    status::status_reader reader_;
-    std::vector<status::queue_status> queues_;                             // the last sample
+    stats::status_reader reader_;
+    std::vector<stats::queue_status> queues_;                              // the last sample
     std::map<std::string, redrawn_line::clock::time_point> stalled_since_; // by queue
-    status::completion completion_;
-    std::map<std::string, status::hidden_tasks> hidden_; // by queue
+    stats::completion completion_;
+    std::map<std::string, stats::hidden_tasks> hidden_; // by queue
     wake_up next_sample_;
     asio::steady_timer deadline_;
     bool is_stopped_ = false;

@@ -52,13 +52,13 @@ command_table make_table(std::string name, command_help help, std::vector<option
 }
 
 void require_queue_or_api(const std::vector<std::string>& queues,
-                          const status::reader_options& options) {
+                          const stats::reader_options& options) {
     if (queues.empty() && options.api_url.empty())
         throw usage_error(
             "QUEUE is missing; to show all queues, give the management API with --api-url");
 }
 
-std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out) {
+std::vector<option> with_reader_options(std::vector<option> own, stats::reader_options& out) {
     own.push_back({"--within", takes::time(out.answer_time, parse_positive_duration),
                    "How long to wait for workers to answer"});
     own.push_back({"--retry",
@@ -128,16 +128,16 @@ int session::fail(const advice& what) {
     return to_int(what.code);
 }
 
-int session::report_problems(const std::vector<status::queue_status>& queues) {
+int session::report_problems(const std::vector<stats::queue_status>& queues) {
     int exit_status = 0;
-    for (const status::queue_status& each : queues)
+    for (const stats::queue_status& each : queues)
         if (each.problem)
             exit_status = std::max(exit_status, fail(*each.problem));
     return exit_status;
 }
 
-void session::report_unchecked(const std::vector<status::queue_status>& queues) {
-    if (const std::string text = status::describe_unchecked(queues); !text.empty())
+void session::report_unchecked(const std::vector<stats::queue_status>& queues) {
+    if (const std::string text = stats::describe_unchecked(queues); !text.empty())
         log().info(text);
 }
 

@@ -30,10 +30,10 @@ command_table make_table(std::string name, command_help help, std::vector<option
 
 /// For a command that shows all queues if none is named. *Errors*: throws usage_error.
 void require_queue_or_api(const std::vector<std::string>& queues,
-                          const status::reader_options& options);
+                          const stats::reader_options& options);
 
 /// --retry, --failed-queue and --within.
-std::vector<option> with_reader_options(std::vector<option> own, status::reader_options& out);
+std::vector<option> with_reader_options(std::vector<option> own, stats::reader_options& out);
 
 /// The exit statuses that they share, around their own.
 std::vector<help_row> with_usual_statuses(std::vector<help_row> own);
@@ -61,9 +61,9 @@ class session {
     /// Reports it, and returns its exit status.
     int fail(const advice& what);
     /// Reports the queues that are not available; returns the exit status.
-    int report_problems(const std::vector<status::queue_status>& queues);
+    int report_problems(const std::vector<stats::queue_status>& queues);
     /// Reports what their counts leave out, if anything.
-    void report_unchecked(const std::vector<status::queue_status>& queues);
+    void report_unchecked(const std::vector<stats::queue_status>& queues);
 
   private:
     connect_options broker_;

@@ -73,8 +73,8 @@ asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue
     if (has_failed_queue)
         co_return true;
     try {
-        status::roll_call_locator locator(by);
-        const status::roll_call_site site = co_await locator.locate(queue);
+        stats::roll_call_locator locator(by);
+        const stats::roll_call_site site = co_await locator.locate(queue);
         co_return site.is_in_use();
     } catch (const error& fault) {
         if (!is_channel_error(fault))

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -72,4 +72,4 @@ rigor completion::next_rigor() const {
     return streak_ + 1 < streak_min ? rigor::proven : rigor::exhaustive;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// Why the queue may have tasks that its status does not show; "" if it shows all.
 std::string why_uncertain(const queue_status& of);
@@ -38,4 +38,4 @@ class completion {
     std::size_t streak_ = 0;  // of empty samples with that fingerprint
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -57,4 +57,4 @@ void hidden_tasks::believe(const balance& next, time_point now) {
     had_backlog_ = false;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

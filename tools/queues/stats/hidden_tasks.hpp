@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// Counts the retries and delayed tasks that came due while their queue was full or unavailable.
 /// The broker shows them nowhere until it tries again.
@@ -53,4 +53,4 @@ class hidden_tasks {
     time_point hidden_until_;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// Empty if it is unknown.
 using count = std::optional<std::uint64_t>;
@@ -101,4 +101,4 @@ struct queue_status {
     }
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 void refusal_cache::add(const std::string& name, const error& refusal, time_point now) {
     constexpr std::chrono::seconds first_backoff{5};
@@ -28,4 +28,4 @@ bool refusal_cache::suspect(const std::string& name) {
     return found != entries_.end();
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -6,7 +6,7 @@
 #include <map>
 #include <string>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// The queues and exchanges that the broker has reported as missing or forbidden. It logs each such
 /// answer as an error, so a question is repeated only after a sign of change, or after a long time.
@@ -37,4 +37,4 @@ class refusal_cache {
     std::map<std::string, entry> entries_;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -112,4 +112,4 @@ std::string describe_gap(const std::string& queue, roll_call_coverage coverage) 
                                                                : "is down or has just returned");
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// Where the workers of a queue take questions.
 struct roll_call_site {
@@ -63,4 +63,4 @@ class roll_call_locator {
 /// Why a roll call of `queue` with that coverage may miss workers.
 std::string describe_gap(const std::string& queue, roll_call_coverage coverage);
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -92,4 +92,4 @@ void roll_caller::close() {
     pool_.close(purpose::roll_call);
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

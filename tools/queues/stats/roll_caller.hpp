@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// The roll call of one queue.
 struct roll_call {
@@ -56,4 +56,4 @@ class roll_caller {
     bool was_blocked_ = false;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

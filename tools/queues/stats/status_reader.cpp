@@ -11,7 +11,7 @@
 #include <tuple>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -272,4 +272,4 @@ advice status_reader::advise_on(const error& fault, const std::string& queue) co
     return advise(fault, make_advice_context({}, by_.broker(), queue));
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

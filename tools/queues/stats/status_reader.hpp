@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 struct reader_options {
     retry_delays retries;                         // besides those that the workers report
@@ -117,4 +117,4 @@ class status_reader {
     clock::time_point listing_due_;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -8,7 +8,7 @@
 #include <iterator>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -176,4 +176,4 @@ bool status_reader::is_known_as_missing(const std::string& name) const {
     return known != nullptr && known->code() == reply_code::not_found;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -166,4 +166,4 @@ std::string render_json(const queue_status& of) {
     return line + "\n";
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -9,7 +9,7 @@
 #include <vector>
 
 /// The output of `status`, as pure functions.
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// For consumers that no worker accounts for. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
 /// query_stat/1.
@@ -45,4 +45,4 @@ std::string render_json(const queue_status& of);
 /// "1 task", "2 tasks"
 std::string count_of(std::uint64_t number, std::string_view noun);
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 namespace {
 
@@ -65,4 +65,4 @@ std::vector<std::string> vhost_listing::work_queues() const {
     return result;
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 /// The queues and exchanges that the management API has listed. It knows only about names that
 /// start with one of its prefixes, so an empty listing knows nothing.
@@ -36,4 +36,4 @@ class vhost_listing {
     std::set<std::string> exchanges_;
 };
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

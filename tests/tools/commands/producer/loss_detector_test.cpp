@@ -14,20 +14,20 @@ using std::chrono::minutes;
 struct silent_queue {
     loss_detector::time_point now;
     loss_detector detector{minutes{35}};
-    status::queue_status queue{
+    stats::queue_status queue{
         .queue = "q", .ready = 0, .waiting = 0, .failed = 0, .consumers = 0, .silent_workers = 0};
 
     bool is_lost_after(minutes time) {
         using kind = loss_detector::verdict::kind;
         now += time;
         kind state = kind::checking;
-        status::rigor last = status::rigor::light;
+        stats::rigor last = stats::rigor::light;
         for (int left = 4; left > 0 && state == kind::checking; --left) {
             last = detector.next_rigor();
             state = detector.add(queue, 2, now).state;
         }
         CHECK(state != kind::checking);
-        CHECK((state != kind::lost || last == status::rigor::exhaustive));
+        CHECK((state != kind::lost || last == stats::rigor::exhaustive));
         return state == kind::lost;
     }
 };
@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(silent_queue, "a task that may be somewhere is never lost") {
         queue.silent_workers = 1;
     }
     SUBCASE("running, although the queue was deleted") {
-        queue.state = status::queue_state::missing;
+        queue.state = stats::queue_state::missing;
         queue.workers = {{.id = "w", .running = 1}};
     }
     CHECK_FALSE(is_lost_after({}));
@@ -86,13 +86,13 @@ TEST_CASE_FIXTURE(silent_queue, "without evidence, a missing task gets the whole
         queue.failed_queues["dead"] = 9;
     }
     SUBCASE("after a foreign consumer, if all leases are known") {
-        queue.names = status::name_source::listing;
+        queue.names = stats::name_source::listing;
         queue.consumers = 1;
         CHECK_FALSE(is_lost_after({}));
         queue.consumers = 0;
     }
     CHECK_FALSE(is_lost_after({}));
-    CHECK(detector.next_rigor() == status::rigor::light);
+    CHECK(detector.next_rigor() == stats::rigor::light);
     CHECK_FALSE(is_lost_after(minutes{34}));
     CHECK(is_lost_after(minutes{1}));
 }
@@ -101,7 +101,7 @@ TEST_CASE_FIXTURE(silent_queue, "evidence ends the grace time") {
     detector.set_baseline("q.failed", 5);
     CHECK_FALSE(is_lost_after({}));
     SUBCASE("the queue was deleted") {
-        queue.state = status::queue_state::missing;
+        queue.state = stats::queue_state::missing;
     }
     SUBCASE("workers without --reply have received them, and have left") {
         for (const char* id : {"v", "w"})

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <string>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 using namespace std::chrono_literals;
 
@@ -65,4 +65,4 @@ TEST_CASE("a small screen shows the queues in trouble, with their state") {
     CHECK(render_screen(state, {200, 50}, false).at(3).ends_with(" active"));
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 using namespace std::chrono_literals;
 
@@ -46,4 +46,4 @@ TEST_CASE("the rate of slow tasks is steady, and falls to zero when they stall")
     CHECK(rates.rate_out() == 0.0);
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 using namespace std::chrono_literals;
 
@@ -35,4 +35,4 @@ TEST_CASE("work is done when three empty samples agree") {
         is_done_after([](queue_status& sample) { sample.coverage = roll_call_coverage::moving; }));
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 using namespace std::chrono_literals;
 
@@ -46,4 +46,4 @@ TEST_CASE("tasks are hidden if they vanish as they come due behind a backlog") {
     CHECK(count_after(0, 0, 7) == 0);
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 using namespace std::chrono_literals;
 
@@ -22,4 +22,4 @@ TEST_CASE("a refused question is repeated after a sign of change, but ever more 
     }
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace taskwire::tools::status {
+namespace taskwire::tools::stats {
 
 TEST_CASE("a count that others may add to is a lower bound, and null in JSON") {
     queue_status queue = mails(1'200, 0);
@@ -27,4 +27,4 @@ TEST_CASE("an unavailable queue has no counts") {
     CHECK(queue_rows({queue})[1] == text_row{"mails", "?", "?", "?", "?", "?", "unavailable"});
 }
 
-} // namespace taskwire::tools::status
+} // namespace taskwire::tools::stats

@@ -44,7 +44,7 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
         context_.log.warning(fmt::format(
             "'{}' looks empty, but no worker accounts for {}; a dead node may still hold tasks of "
             "the lost connection, so this worker waits for them, up to {}s after its reconnect",
-            queue_.name, status::count_of(*unexplained, "consumer"),
+            queue_.name, stats::count_of(*unexplained, "consumer"),
             scheduling::lost_deliveries::wait_max.count()));
     co_return is_quorum;
 }
@@ -53,17 +53,17 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
     const std::uint64_t own = context_.intake.consumer_count(queue_.number);
     const queue_counts counts = co_await context_.counter.read(queue_.name);
     if (counts.consumers <= own) // a busy leader reports none
-        co_return counts.consumers == own ? status::count(0) : std::nullopt;
+        co_return counts.consumers == own ? stats::count(0) : std::nullopt;
 
     if (!reader_)
         reader_.emplace(
             context_.over,
-            status::reader_options{.retries = {},
-                                   .after_roll_call = [](status::queue_status&) { return false; }});
+            stats::reader_options{.retries = {},
+                                  .after_roll_call = [](stats::queue_status&) { return false; }});
     const std::vector<std::string> names{queue_.name};
-    const std::vector<status::queue_status> found =
-        co_await reader_->read(names, status::rigor::light);
-    const status::queue_status& sample = found.front();
+    const std::vector<stats::queue_status> found =
+        co_await reader_->read(names, stats::rigor::light);
+    const stats::queue_status& sample = found.front();
     if (sample.roll_call_refusal && is_channel_error(*sample.roll_call_refusal) &&
         !is_away(*sample.roll_call_refusal)) {
         give_up(advise(*sample.roll_call_refusal, queue_.context).problem);

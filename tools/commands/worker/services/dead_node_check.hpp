@@ -36,7 +36,7 @@ class dead_node_check {
     const service_context& context_;
     const work_queue& queue_;
     scheduling::lost_deliveries deliveries_;
-    std::optional<status::status_reader> reader_;
+    std::optional<stats::status_reader> reader_;
     bool is_known_as_quorum_ = false;
     bool is_announced_ = false; // the present wait
 };

@@ -14,7 +14,7 @@
 namespace taskwire::tools::worker {
 
 /// Finds out for --exit-when-empty whether any task is left. As a service, it samples the queues
-/// while this worker's retries are due; see status::hidden_tasks.
+/// while this worker's retries are due; see stats::hidden_tasks.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class empty_check : public service {
@@ -46,7 +46,7 @@ class empty_check : public service {
     /// The tasks of one queue that have failed in this worker, and have not come back to it.
     struct own_retries {
         std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
-        status::hidden_tasks hidden;
+        stats::hidden_tasks hidden;
         std::uint64_t total = 0;        // of ready tasks and this worker's deliveries, at least
         std::optional<bool> may_reject; // the queue, at the previous sample
 

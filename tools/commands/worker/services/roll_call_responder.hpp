@@ -14,7 +14,7 @@ namespace taskwire::tools::worker {
 
 /// Answers the roll calls of one queue. It listens on the main connection, and publishes its
 /// answers on the control connection. While the node of QUEUE.roll-call is down, it listens on the
-/// standby queue; see status::roll_call_locator for the other side.
+/// standby queue; see stats::roll_call_locator for the other side.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_call_responder : public service {
