@@ -6,14 +6,14 @@
 
 namespace taskwire::tools::worker {
 
-connections::connections(const strand& executor, const connect_options& to,
+connections::connections(const strand& executor, const connect_options& target,
                          const worker_options& options, const scheduling::scheduler& tasks,
                          reporter& log)
-    : connection_pool(executor, to, options.shared.url_file, log),
+    : connection_pool(executor, target, options.shared.url_file, log),
       tasks_(tasks),
-      may_overflow_(std::ranges::any_of(options.queues, [&to](const queue_choice& each) {
+      may_overflow_(std::ranges::any_of(options.queues, [&target](const queue_choice& each) {
           constexpr std::size_t refusal_size_max = 140; // without the queue's name and the vhost
-          return refusal_may_overflow(each.name, to, refusal_size_max);
+          return refusal_may_overflow(each.name, target, refusal_size_max);
       })) {
     on_blocked(purpose::control, [&log](bool is_alarm, std::string_view reason) {
         log.warning(describe_blocked(is_alarm, reason));
@@ -32,13 +32,13 @@ asio::awaitable<side_channel> connections::open_side_channel(request_risk risk) 
     const sharing rule = is_safe || risk == request_risk::alarm ? sharing::allowed : sharing::never;
     if (!is_short_of_channels()) {
         try {
-            pooled_channel own;
+            pooled_channel opened;
             if (is_safe &&
                 (control_.is_blocked() || (risk == request_risk::none && may_use_main())))
-                own.handle = co_await main().open_channel();
+                opened.handle = co_await main().open_channel();
             else
-                own = co_await open_channel(purpose::control, rule);
-            co_return side_channel(control_, own);
+                opened = co_await open_channel(purpose::control, rule);
+            co_return side_channel(control_, opened);
         } catch (const error& fault) {
             if (!make_room(fault))
                 throw;

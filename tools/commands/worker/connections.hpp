@@ -20,8 +20,8 @@ enum class request_risk {
 /// unusable. *Lifetimes*: the scheduler is borrowed.
 class connections : public connection_pool {
   public:
-    connections(const strand& executor, const connect_options& to, const worker_options& options,
-                const scheduling::scheduler& tasks, reporter& log);
+    connections(const strand& executor, const connect_options& target,
+                const worker_options& options, const scheduling::scheduler& tasks, reporter& log);
 
     control_channel& control() { return control_; }
     asio::awaitable<side_channel> open_side_channel(request_risk risk = request_risk::none);

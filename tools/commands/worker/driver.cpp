@@ -38,14 +38,14 @@ bool extends_timeout(const scheduling::scheduler_options& options) {
 
 } // namespace
 
-driver::driver(scheduler& tasks, runner_context context, connections& over, uuid_source& ids,
+driver::driver(scheduler& tasks, runner_context context, connections& pool, uuid_source& ids,
                work_queues& queues, handlers report)
     : strand_(context.executor),
       scheduler_(tasks),
       options_(context.options),
       log_(context.log),
       watchdog_(context.watchdog),
-      over_(over),
+      pool_(pool),
       ids_(ids),
       queues_(queues),
       report_(std::move(report)),
@@ -64,13 +64,13 @@ driver::driver(scheduler& tasks, runner_context context, connections& over, uuid
                  }}),
       sink_(make_sink()),
       alarm_(strand_) {
-    over_.close_when_idle(
-        [this] { return over_.control().is_busy() || held_.has_unsettled_probe(); });
+    pool_.close_when_idle(
+        [this] { return pool_.control().is_busy() || held_.has_unsettled_probe(); });
     for (std::size_t queue = 0; queue < queues.size(); ++queue) {
         if (extends_timeout(tasks.options()))
             queues[queue].consumer_arguments.append("x-consumer-timeout",
                                                     std::int64_t{longest_task.count()});
-        fetchers_.emplace_back(over, queues[queue], queue, sink_, held_, acks_,
+        fetchers_.emplace_back(pool, queues[queue], queue, sink_, held_, acks_,
                                std::bind_front(report_.on_fetch_failed, queue));
     }
 }
@@ -101,15 +101,15 @@ delivery_sink driver::make_sink() {
 }
 
 queue_consumer& driver::consumer_for(const scheduling::action::subscribe& request) {
-    const scheduling::origin from{request.queue, request.consumer};
+    const scheduling::origin origin{request.queue, request.consumer};
     if (const auto found = consumers_.find(request.consumer); found != consumers_.end())
         return found->second;
     queue_consumer::handlers report{
-        .on_taken_back = std::bind_front(&driver::on_taken_back, this, from),
+        .on_taken_back = std::bind_front(&driver::on_taken_back, this, origin),
         .on_unavailable = std::bind_front(report_.on_unavailable, request.queue),
         .on_open = std::bind_front(report_.on_available, request.queue),
-        .on_cancelling = [this, from] { receipts_.on_barrier(from); },
-        .on_failed = std::bind_front(&driver::on_consumer_failed, this, from),
+        .on_cancelling = [this, origin] { receipts_.on_barrier(origin); },
+        .on_failed = std::bind_front(&driver::on_consumer_failed, this, origin),
         .on_unsubscribed =
             [this, number = request.consumer] { call(&scheduler::on_unsubscribed, number); },
         .has_credit = [this, number = request.consumer] { return scheduler_.has_credit(number); },
@@ -118,7 +118,7 @@ queue_consumer& driver::consumer_for(const scheduling::action::subscribe& reques
         report.check_leader =
             std::bind_front(&fetcher::prepare_consumer, &fetchers_[request.queue]);
     return consumers_
-        .try_emplace(request.consumer, strand_, over_, queues_[request.queue], from, sink_,
+        .try_emplace(request.consumer, strand_, pool_, queues_[request.queue], origin, sink_,
                      options_.when_cancelled, report)
         .first->second;
 }
@@ -147,7 +147,7 @@ void driver::on_reconnected() {
 /// The nodes of a cluster that is being upgraded differ, so each connection is asked its version.
 asio::awaitable<void> driver::on_connected() {
     try {
-        const table server = co_await over_.main().server_properties();
+        const table server = co_await pool_.main().server_properties();
         call(&scheduler::on_connected, version_of(server) >= honours_consumer_timeout);
     } catch (const error&) {
         co_return; // the connection is lost again
@@ -215,17 +215,17 @@ std::size_t driver::lingering_consumer_count(std::size_t queue) const {
     for (const auto& [number, each] : scheduler_.held_tasks()) {
         if (!each.claim || each.queue() != queue || !may_be_quorum)
             continue;
-        const std::optional<std::size_t> from = each.claim->from.consumer;
-        if (!from)
+        const std::optional<std::size_t> consumer_number = each.claim->from.consumer;
+        if (!consumer_number)
             ++fetched_count;
-        else if (const auto found = consumers_.find(*from);
+        else if (const auto found = consumers_.find(*consumer_number);
                  found == consumers_.end() || !found->second.is_open())
-            cancelled.insert(*from);
+            cancelled.insert(*consumer_number);
     }
     return cancelled.size() + fetched_count;
 }
 
-asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()> use) {
+asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()> operation) {
     const auto is_closed = [this](const auto& each) {
         return !each.second.is_running() &&
                held_.unsettled_count({each.second.queue(), each.first}) == 0;
@@ -240,16 +240,16 @@ asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()
     call(&scheduler::lend_channel, true);
     co_await await_change(is_ready, lending_time_max);
     if (!scheduler_.is_draining()) {
-        co_await over_.await_closed_channels();
-        co_await use();
+        co_await pool_.await_closed_channels();
+        co_await operation();
         co_await await_change([this] { return !scheduler_.awaits_any_confirm(); },
                               connection_pool::answer_time_max);
-        co_await over_.control().disconnect();
-        co_await over_.await_closed_channels();
+        co_await pool_.control().disconnect();
+        co_await pool_.await_closed_channels();
     }
     is_lending_ = false;
     call(&scheduler::lend_channel, false);
-    co_await over_.await_closed_channels(); // the consumers get them before anybody else
+    co_await pool_.await_closed_channels(); // the consumers get them before anybody else
 }
 
 void driver::free_channels() {
@@ -258,10 +258,10 @@ void driver::free_channels() {
     call(&scheduler::free_spared_channel);
 }
 
-/// Waits until the condition holds after some actions, but not for longer than `at_most`.
+/// Waits until the condition holds after some actions, but not for longer than `time_max`.
 asio::awaitable<void> driver::await_change(std::function<bool()> condition,
-                                           std::chrono::milliseconds at_most) {
-    const auto end = clock::now() + at_most;
+                                           std::chrono::milliseconds time_max) {
+    const auto end = clock::now() + time_max;
     const auto changed = std::make_shared<wake_up>(strand_);
     while (clock::now() < end && !condition()) {
         waiters_.push_back(changed);
@@ -271,8 +271,9 @@ asio::awaitable<void> driver::await_change(std::function<bool()> condition,
 
 // --- what happens
 
-void driver::on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next) {
-    work_queue& queue = queues_[from.queue];
+void driver::on_delivery(const scheduling::origin& origin, delivery_source source,
+                         delivery&& next) {
+    work_queue& queue = queues_[origin.queue];
     ++queue.delivery_count;
     auto message = std::make_shared<const delivery>(std::move(next));
     const bool needs_id = traits_.identifies_tasks && !message_id_of(message->properties());
@@ -294,12 +295,12 @@ void driver::on_delivery(const scheduling::origin& from, delivery_source source,
     }
     facts.extends_timeout = extends_timeout(scheduler_.options()) && !queue.keeps_timeout &&
                             !message->consumer_tag().empty();
-    if (cancellations& selections = cancellations_[from.queue]; !selections.is_empty())
+    if (cancellations& selections = cancellations_[origin.queue]; !selections.is_empty())
         facts.is_cancelled = selections.on_delivery(*message, facts.id, clock::now());
-    report_.on_delivery(from.queue, facts);
+    report_.on_delivery(origin.queue, facts);
     std::string id = facts.id;
-    const auto number = scheduler_.on_delivery(from, std::move(facts), clock::now());
-    held_.add({number, from, std::move(source), std::move(message), std::move(id)});
+    const auto number = scheduler_.on_delivery(origin, std::move(facts), clock::now());
+    held_.add({number, origin, std::move(source), std::move(message), std::move(id)});
     execute_actions();
 }
 
@@ -316,29 +317,29 @@ cancel_progress driver::on_cancel_request(std::size_t queue, cancel_request requ
     return response.progress;
 }
 
-void driver::on_taken_back(const scheduling::origin& from, const error& reason) {
-    receipts_.forget(from);
+void driver::on_taken_back(const scheduling::origin& origin, const error& reason) {
+    receipts_.forget(origin);
     const std::string id =
-        scheduler_.on_channel_lost(from, scheduling::channel_loss::timed_out, clock::now());
-    report_.on_taken_back(from.queue, reason, id);
+        scheduler_.on_channel_lost(origin, scheduling::channel_loss::timed_out, clock::now());
+    report_.on_taken_back(origin.queue, reason, id);
     execute_actions();
 }
 
-void driver::on_consumer_failed(const scheduling::origin& from, const error& reason) {
-    report_.on_consumer_failed(from.queue, reason);
+void driver::on_consumer_failed(const scheduling::origin& origin, const error& reason) {
+    report_.on_consumer_failed(origin.queue, reason);
     if (is_channel_error(reason))
-        receipts_.forget(from);
+        receipts_.forget(origin);
     if (reason.code() != errc::consumer_cancelled) // that leaves the channel open
-        scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
+        scheduler_.on_channel_lost(origin, scheduling::channel_loss::broken, clock::now());
     execute_actions();
 }
 
 void driver::check_fetch_channels() {
-    for (auto& [from, reason] : held_.take_closed_channels())
+    for (auto& [origin, reason] : held_.take_closed_channels())
         if (proto::interruption_of(reason) == proto::interruption::late)
-            on_taken_back(from, to_error(reason));
+            on_taken_back(origin, to_error(reason));
         else
-            scheduler_.on_channel_lost(from, scheduling::channel_loss::broken, clock::now());
+            scheduler_.on_channel_lost(origin, scheduling::channel_loss::broken, clock::now());
 }
 
 } // namespace taskwire::tools::worker

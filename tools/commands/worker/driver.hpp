@@ -48,7 +48,7 @@ class driver {
     };
 
     /// The main connection need not be open yet.
-    driver(scheduling::scheduler& tasks, runner_context context, connections& over,
+    driver(scheduling::scheduler& tasks, runner_context context, connections& pool,
            uuid_source& ids, work_queues& queues, handlers report);
     driver(const driver&) = delete;
     driver& operator=(const driver&) = delete;
@@ -74,9 +74,9 @@ class driver {
     /// Kills the running commands at once, and reports nothing.
     void kill();
     bool is_lending() const { return is_lending_; }
-    /// Runs `use` while a consumer's channel is closed for it, because the user may open no further
-    /// one. The worker takes no task meanwhile. Does not run it during a drain.
-    asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> use);
+    /// Runs `operation` while a consumer's channel is closed for it, because the user may open no
+    /// further one. The worker takes no task meanwhile. Does not run it during a drain.
+    asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> operation);
     /// The last resort at a limit on channels: gives up those of consumers that are not wanted.
     void free_channels();
 
@@ -107,13 +107,13 @@ class driver {
     runner_context with_handlers(runner_context context);
     delivery_sink make_sink();
     queue_consumer& consumer_for(const scheduling::action::subscribe& request);
-    void on_delivery(const scheduling::origin& from, delivery_source source, delivery&& next);
-    void on_taken_back(const scheduling::origin& from, const error& reason);
-    void on_consumer_failed(const scheduling::origin& from, const error& reason);
+    void on_delivery(const scheduling::origin& origin, delivery_source source, delivery&& next);
+    void on_taken_back(const scheduling::origin& origin, const error& reason);
+    void on_consumer_failed(const scheduling::origin& origin, const error& reason);
     void check_fetch_channels();
     asio::awaitable<void> on_connected();
     asio::awaitable<void> await_change(std::function<bool()> condition,
-                                       std::chrono::milliseconds at_most);
+                                       std::chrono::milliseconds time_max);
 
     // driver_actions.cpp: what the scheduler asks for
     void execute(const scheduling::action::subscribe& request);
@@ -133,16 +133,16 @@ class driver {
                                                          std::size_t queue,
                                                          std::shared_ptr<const delivery> task,
                                                          std::string id);
-    /// Runs a coroutine, and passes its result to `then`.
+    /// Runs a coroutine, and passes its result to `on_result`.
     template <class Result, class Function>
-    void spawn(asio::awaitable<Result> work, Function then);
+    void spawn(asio::awaitable<Result> work, Function on_result);
 
     strand strand_;
     scheduling::scheduler& scheduler_;
     const worker_options& options_;
     reporter& log_;
     stop_watchdog& watchdog_;
-    connections& over_;
+    connections& pool_;
     uuid_source& ids_;
     work_queues& queues_;
     handlers report_;
@@ -150,7 +150,7 @@ class driver {
     any_runner runner_;
     runner_traits traits_;
     in_flight held_;
-    ack_receipts receipts_{over_, queues_, scheduler_};
+    ack_receipts receipts_{pool_, queues_, scheduler_};
     ack_sender acks_;
     delivery_sink sink_;
     std::map<std::size_t, queue_consumer> consumers_;          // by the scheduler's numbers

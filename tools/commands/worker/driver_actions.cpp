@@ -37,21 +37,22 @@ void driver::execute_actions() {
 }
 
 template <class Result, class Function>
-void driver::spawn(asio::awaitable<Result> work, Function then) {
-    asio::co_spawn(strand_, std::move(work),
-                   [then = std::move(then)](const std::exception_ptr& fault, const Result& result) {
-                       escalate(fault);
-                       then(result);
-                   });
+void driver::spawn(asio::awaitable<Result> work, Function on_result) {
+    asio::co_spawn(
+        strand_, std::move(work),
+        [on_result = std::move(on_result)](const std::exception_ptr& fault, const Result& result) {
+            escalate(fault);
+            on_result(result);
+        });
 }
 
 // --- taking tasks
 
 void driver::execute(const action::subscribe& request) {
-    queue_consumer& which = consumer_for(request);
-    which.subscribe(request.prefetch);
+    queue_consumer& subscriber = consumer_for(request);
+    subscriber.subscribe(request.prefetch);
     if (is_started_)
-        asio::co_spawn(strand_, which.run(), escalate);
+        asio::co_spawn(strand_, subscriber.run(), escalate);
 }
 
 void driver::execute(const action::cancel& request) {

@@ -24,12 +24,13 @@ constexpr unsigned exit_alarm_s = 3;
 sem_t watchdog_wakeup;
 
 /// Returns false if it was woken before that time.
-bool sleep_until(std::chrono::steady_clock::time_point when) {
-    const auto seconds = std::chrono::floor<std::chrono::seconds>(when.time_since_epoch());
-    timespec until{};
-    until.tv_sec = seconds.count();
-    until.tv_nsec = std::chrono::nanoseconds{when.time_since_epoch() - seconds}.count();
-    return ::sem_clockwait(&watchdog_wakeup, CLOCK_MONOTONIC, &until) != 0 && errno == ETIMEDOUT;
+bool sleep_until(std::chrono::steady_clock::time_point deadline) {
+    const auto seconds = std::chrono::floor<std::chrono::seconds>(deadline.time_since_epoch());
+    timespec wake_time{};
+    wake_time.tv_sec = seconds.count();
+    wake_time.tv_nsec = std::chrono::nanoseconds{deadline.time_since_epoch() - seconds}.count();
+    return ::sem_clockwait(&watchdog_wakeup, CLOCK_MONOTONIC, &wake_time) != 0 &&
+           errno == ETIMEDOUT;
 }
 
 } // namespace

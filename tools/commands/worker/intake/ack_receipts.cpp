@@ -21,25 +21,26 @@ constexpr spec::channel::flow round_trip{.active = true};
 
 } // namespace
 
-void ack_receipts::on_settled(const scheduling::origin& from, const consumer& source,
-                              proto::channel_id on, std::size_t count, bool requeues) {
-    used_channel& used = channels_.try_emplace(on.epoch, used_channel{from}).first->second;
+void ack_receipts::on_settled(const scheduling::origin& origin, const consumer& source,
+                              proto::channel_id channel_id, std::size_t count, bool requeues) {
+    used_channel& used =
+        channels_.try_emplace(channel_id.epoch, used_channel{origin}).first->second;
     used.count += count;
     if (requeues || used.may_hold_back) // a channel that closes requeues, too
         return;
-    const queue_traits& traits = queues_[from.queue].traits;
+    const queue_traits& traits = queues_[origin.queue].traits;
     used.may_hold_back = traits.may_be_quorum() && used.count - used.barrier_count >
                                                        proto::pending_settlements::forwarded_max;
     if (used.may_hold_back || tasks_.is_draining())
         used.source = source;
-    ask_early(on.epoch);
+    ask_early(channel_id.epoch);
 }
 
-void ack_receipts::on_barrier(const scheduling::origin& from) {
+void ack_receipts::on_barrier(const scheduling::origin& origin) {
     if (!tasks_.is_draining())
-        return forget(from);
+        return forget(origin);
     for (auto& [epoch, used] : channels_) {
-        if (used.from != from)
+        if (used.origin != origin)
             continue;
         used.barrier_count = used.count;
         used.may_hold_back = false;
@@ -65,8 +66,8 @@ void ack_receipts::ask_early(std::uint64_t epoch) {
                         });
 }
 
-void ack_receipts::forget(const scheduling::origin& from) {
-    std::erase_if(channels_, [&from](const auto& each) { return each.second.from == from; });
+void ack_receipts::forget(const scheduling::origin& origin) {
+    std::erase_if(channels_, [&origin](const auto& each) { return each.second.origin == origin; });
 }
 
 void ack_receipts::on_disconnected() {
@@ -80,7 +81,7 @@ bool ack_receipts::is_any_due() const {
 }
 
 asio::awaitable<bool> ack_receipts::collect(const delivery_sink& sink) {
-    const auto answered = std::make_shared<wake_up>(over_.executor());
+    const auto answered = std::make_shared<wake_up>(pool_.executor());
     const auto on_answer = [this, answered](const std::exception_ptr& fault, bool is_sure) {
         escalate(fault);
         is_in_doubt_ = is_in_doubt_ || !is_sure;
@@ -91,7 +92,7 @@ asio::awaitable<bool> ack_receipts::collect(const delivery_sink& sink) {
         if (!used.source)
             continue;
         ++awaited_count_;
-        asio::co_spawn(over_.executor(), ask(used, sink), on_answer);
+        asio::co_spawn(pool_.executor(), ask(used, sink), on_answer);
     }
     const auto end = std::chrono::steady_clock::now() + receipt_time_max;
     while (awaited_count_ > 0 && std::chrono::steady_clock::now() < end)
@@ -106,13 +107,13 @@ asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& 
         co_await used.source.request(round_trip);
         if (!used.may_hold_back)
             co_return true;
-        const bool is_committed = co_await await_no_consumer(used.from.queue);
+        const bool is_committed = co_await await_no_consumer(used.origin.queue);
         if (is_committed)
             co_return true;
-        const spec::basic::get barrier{.queue = queues_[used.from.queue].name};
+        const spec::basic::get barrier{.queue = queues_[used.origin.queue].name};
         got answer = co_await used.source.request(barrier);
         if (!answer.empty && !is_in_doubt_) // otherwise the worker is closing
-            sink.put({.queue = used.from.queue}, used.source, std::move(answer.message));
+            sink.put({.queue = used.origin.queue}, used.source, std::move(answer.message));
         co_return true;
     } catch (const error& fault) {
         // A queue with a single active consumer refuses basic.get, but only after the commit.
@@ -122,13 +123,13 @@ asio::awaitable<bool> ack_receipts::ask(used_channel used, const delivery_sink& 
 
 /// A quorum queue counts a cancelled consumer until all of its settlements are committed.
 asio::awaitable<bool> ack_receipts::await_no_consumer(std::size_t queue) {
-    if (over_.is_short_of_channels())
+    if (pool_.is_short_of_channels())
         co_return false;
     const auto end = std::chrono::steady_clock::now() + consumer_check_time_max;
     try {
-        const side_channel on = co_await over_.open_side_channel();
-        for (wake_up pause(over_.executor()); std::chrono::steady_clock::now() < end;) {
-            const queue_counts counts = co_await read_queue_counts(on, queues_[queue].name);
+        const side_channel channel = co_await pool_.open_side_channel();
+        for (wake_up pause(pool_.executor()); std::chrono::steady_clock::now() < end;) {
+            const queue_counts counts = co_await read_queue_counts(channel, queues_[queue].name);
             if (counts.ready == 0 || counts.consumers == 0)
                 co_return counts.ready > 0; // a busy leader reports two zeros
             co_await pause.wait_for(consumer_check_pause);

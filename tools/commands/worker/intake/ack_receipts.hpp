@@ -16,15 +16,15 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class ack_receipts {
   public:
-    ack_receipts(connections& over, const work_queues& queues, const scheduling::scheduler& tasks)
-        : over_(over), queues_(queues), tasks_(tasks) {}
+    ack_receipts(connections& pool, const work_queues& queues, const scheduling::scheduler& tasks)
+        : pool_(pool), queues_(queues), tasks_(tasks) {}
 
     /// `count`: into how many settlements the broker splits the method.
-    void on_settled(const scheduling::origin& from, const consumer& source, proto::channel_id on,
-                    std::size_t count, bool requeues);
-    void on_barrier(const scheduling::origin& from);
-    void forget(const scheduling::origin& from);
-    void on_channel_lost(proto::channel_id on) { channels_.erase(on.epoch); }
+    void on_settled(const scheduling::origin& origin, const consumer& source,
+                    proto::channel_id channel_id, std::size_t count, bool requeues);
+    void on_barrier(const scheduling::origin& origin);
+    void forget(const scheduling::origin& origin);
+    void on_channel_lost(proto::channel_id channel_id) { channels_.erase(channel_id.epoch); }
     void on_disconnected();
 
     bool is_any_due() const;
@@ -33,7 +33,7 @@ class ack_receipts {
 
   private:
     struct used_channel {
-        scheduling::origin from;
+        scheduling::origin origin;
         std::size_t count = 0;         // of settlements
         std::size_t barrier_count = 0; // of those before the last barrier
         bool may_hold_back = false;
@@ -45,7 +45,7 @@ class ack_receipts {
     asio::awaitable<bool> ask(used_channel used, const delivery_sink& sink);
     asio::awaitable<bool> await_no_consumer(std::size_t queue);
 
-    connections& over_;
+    connections& pool_;
     const work_queues& queues_;
     const scheduling::scheduler& tasks_;
     std::map<std::uint64_t, used_channel> channels_; // by epoch

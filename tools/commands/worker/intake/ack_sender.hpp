@@ -28,7 +28,7 @@ class ack_sender {
     void settle(const scheduling::action::settle& request);
     void flush();
     /// Until release(), flush() leaves out the acknowledgements of that channel.
-    void hold(const scheduling::origin& from) { held_origins_.push_back(from); }
+    void hold(const scheduling::origin& origin) { held_origins_.push_back(origin); }
     void release(std::size_t queue);
     bool holds_any() const { return !held_.empty(); }
     ack_receipts& receipts() { return receipts_; }
@@ -38,7 +38,7 @@ class ack_sender {
   private:
     struct settlement {
         scheduling::action::settle request;
-        scheduling::origin from;
+        scheduling::origin origin;
         delivery_source source;
         delivery_id id;
         std::uint64_t holder = 0; // a quorum queue settles each consumer and basic.get separately

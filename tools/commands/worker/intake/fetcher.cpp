@@ -23,8 +23,8 @@ constexpr int silence_check_count_max = 10;
 
 asio::awaitable<std::optional<queue_counts>> fetcher::poll() {
     try {
-        const consumer on = co_await usual_channel();
-        const queue_counts counts = co_await read_queue_counts(on, queue_.name);
+        const consumer source = co_await usual_channel();
+        const queue_counts counts = co_await read_queue_counts(source, queue_.name);
         co_return counts;
     } catch (const error& fault) {
         report(fault);
@@ -44,8 +44,8 @@ asio::awaitable<std::optional<std::uint32_t>> fetcher::fetch(scheduling::action:
         } else if (request.uses_consumer) {
             co_await consume(request.count);
         } else {
-            const consumer on = co_await usual_channel();
-            ready = co_await get(on, from_);
+            const consumer source = co_await usual_channel();
+            ready = co_await get(source, origin_);
         }
     } catch (const error& fault) {
         report(fault);
@@ -79,8 +79,8 @@ asio::awaitable<consumer> fetcher::usual_channel() {
         consumer_options options = sink_.options;
         options.arguments = arguments.view();
         options.on_demand = true;
-        channel_ = co_await over_.main().open_consumer(queue_.name, options);
-        from_ = new_origin();
+        channel_ = co_await pool_.main().open_consumer(queue_.name, options);
+        origin_ = new_origin();
     }
     co_return channel_;
 }
@@ -88,59 +88,60 @@ asio::awaitable<consumer> fetcher::usual_channel() {
 /// It is skipped while the control connection is unusable. If that is refused, it uses the
 /// main one, if no task is running.
 asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
-    if (over_.control().is_blocked() || over_.control().awaits_confirm())
+    if (pool_.control().is_blocked() || pool_.control().awaits_confirm())
         co_return std::nullopt;
-    pooled_channel on;
+    pooled_channel probe_channel;
     try {
-        on = co_await over_.open_channel(purpose::control, sharing::never);
+        probe_channel = co_await pool_.open_channel(purpose::control, sharing::never);
     } catch (const error& fault) {
-        if (over_.make_room(fault) || !over_.may_use_main())
+        if (pool_.make_room(fault) || !pool_.may_use_main())
             co_return std::nullopt;
     }
-    if (!on.handle) {
-        const consumer usual = co_await usual_channel();
-        const std::uint32_t ready = co_await get(usual, from_);
+    if (!probe_channel.handle) {
+        const consumer source = co_await usual_channel();
+        const std::uint32_t ready = co_await get(source, origin_);
         co_return ready;
     }
-    const std::uint32_t ready = co_await get(on.handle, new_origin(true));
-    on = {};
-    over_.close_soon();
+    const std::uint32_t ready = co_await get(probe_channel.handle, new_origin(true));
+    probe_channel = {};
+    pool_.close_soon();
     co_return ready;
 }
 
 template <class Channel>
-asio::awaitable<std::uint32_t> fetcher::get(Channel on, scheduling::origin from) {
+asio::awaitable<std::uint32_t> fetcher::get(Channel source, scheduling::origin origin) {
     const spec::basic::get request{.queue = queue_.name};
-    acks_.receipts().on_barrier(from);
-    got answer = co_await on.request(request);
+    acks_.receipts().on_barrier(origin);
+    got answer = co_await source.request(request);
     if (!answer.empty && !is_closed_)
-        sink_.put(from, std::move(on), std::move(answer.message));
+        sink_.put(origin, std::move(source), std::move(answer.message));
     co_return answer.message_count;
 }
 
 asio::awaitable<void> fetcher::consume(std::size_t count) {
     // A refusal of the arguments would close the channel, and requeue its tasks.
     const bool has_arguments = !queue_.consumer_arguments.empty();
-    if (has_arguments && !has_consumed_ && deliveries_.unsettled_count(from_) > 0)
+    if (has_arguments && !has_consumed_ && deliveries_.unsettled_count(origin_) > 0)
         channel_ = {};
-    const consumer on = co_await usual_channel();
-    const scheduling::origin from = from_;
+    const consumer source = co_await usual_channel();
+    const scheduling::origin origin = origin_;
     try {
-        co_await on.set_prefetch(static_cast<std::uint16_t>(count));
-        acks_.receipts().on_barrier(from);
-        co_await on.resume();
+        co_await source.set_prefetch(static_cast<std::uint16_t>(count));
+        acks_.receipts().on_barrier(origin);
+        co_await source.resume();
     } catch (const error& refusal) {
         if (drop_arguments(queue_, refusal, has_arguments))
             co_return;
         throw;
     }
     has_consumed_ = true;
-    co_await receive(on, from, count);
+    co_await receive(source, origin, count);
 }
 
 /// The consumer pauses by itself after `count` tasks. If fewer come, it is paused once no delivery
 /// can be on its way; see is_empty_for.
-asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std::size_t count) {
+asio::awaitable<void> fetcher::receive(consumer source, scheduling::origin origin,
+                                       std::size_t count) {
     int check_count = 0;
     int empty_count = 0;
     bool is_paused = false;
@@ -148,19 +149,19 @@ asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std
         if (sink_.is_full())
             co_await sink_.await_space();
         const auto wait = is_paused || empty_count > 0 ? std::chrono::milliseconds{0} : silence_max;
-        std::optional<delivery> next = co_await on.next_within(wait);
+        std::optional<delivery> next = co_await source.next_within(wait);
         if (next) {
             if (++received == 1 && count > 1) // an acknowledgement would give it new credit
-                acks_.hold(from);
+                acks_.hold(origin);
             check_count = empty_count = 0;
-            sink_.put(from, on, *std::move(next));
+            sink_.put(origin, source, *std::move(next));
         } else if (is_paused) {
             break;
         } else if (empty_count < 2 && ++check_count <= silence_check_count_max) {
-            const bool is_empty = co_await is_empty_for(on, queue_.name);
+            const bool is_empty = co_await is_empty_for(source, queue_.name);
             empty_count = is_empty ? empty_count + 1 : 0;
         } else {
-            co_await on.pause();
+            co_await source.pause();
             is_paused = true;
         }
     }
@@ -168,7 +169,7 @@ asio::awaitable<void> fetcher::receive(consumer on, scheduling::origin from, std
 
 void fetcher::report(const error& fault) const {
     forget_closed_channel();
-    if (!is_closed_ && !over_.make_room(fault) && !names_another_queue(fault, queue_.name) &&
+    if (!is_closed_ && !pool_.make_room(fault) && !names_another_queue(fault, queue_.name) &&
         (is_away(fault) || is_channel_error(fault) || fault.code() == errc::channels_exhausted))
         on_failed_(fault);
 }
@@ -177,7 +178,7 @@ void fetcher::report(const error& fault) const {
 void fetcher::forget_closed_channel() const {
     const std::optional<close_reason> reason = channel_ ? channel_.reason() : std::nullopt;
     if (reason && is_channel_error(error(failure{reason->code})))
-        acks_.receipts().forget(from_);
+        acks_.receipts().forget(origin_);
 }
 
 asio::awaitable<void> fetcher::close() {

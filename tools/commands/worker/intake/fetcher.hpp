@@ -24,16 +24,16 @@ namespace taskwire::tools::worker {
 class fetcher {
   public:
     /// `on_failed` gets the errors that concern this queue, but not those of a lost connection.
-    fetcher(connections& over, work_queue& queue, std::size_t number, const delivery_sink& sink,
+    fetcher(connections& pool, work_queue& queue, std::size_t number, const delivery_sink& sink,
             const in_flight& deliveries, ack_sender& acks,
             std::function<void(const error&)> on_failed)
-        : over_(over),
+        : pool_(pool),
           queue_(queue),
           sink_(sink),
           deliveries_(deliveries),
           acks_(acks),
           on_failed_(std::move(on_failed)),
-          from_{.queue = number} {}
+          origin_{.queue = number} {}
 
     /// Returns nothing if it has failed.
     asio::awaitable<std::optional<queue_counts>> poll();
@@ -49,23 +49,23 @@ class fetcher {
     asio::awaitable<consumer> usual_channel();
     asio::awaitable<std::optional<std::uint32_t>> probe();
     template <class Channel>
-    asio::awaitable<std::uint32_t> get(Channel on, scheduling::origin from);
+    asio::awaitable<std::uint32_t> get(Channel source, scheduling::origin origin);
     asio::awaitable<void> consume(std::size_t count);
-    asio::awaitable<void> receive(consumer on, scheduling::origin from, std::size_t count);
+    asio::awaitable<void> receive(consumer source, scheduling::origin origin, std::size_t count);
     scheduling::origin new_origin(bool is_probe = false) {
-        return {from_.queue, {}, ++channel_count_, is_probe};
+        return {origin_.queue, {}, ++channel_count_, is_probe};
     }
     void report(const error& fault) const;
     void forget_closed_channel() const;
 
-    connections& over_;
+    connections& pool_;
     work_queue& queue_;
     const delivery_sink& sink_;
     const in_flight& deliveries_;
     ack_sender& acks_;
     std::function<void(const error&)> on_failed_;
     consumer channel_;
-    scheduling::origin from_; // of that channel
+    scheduling::origin origin_; // of that channel
     std::uint64_t channel_count_ = 0;
     bool has_consumed_ = false;
     bool is_closed_ = false;

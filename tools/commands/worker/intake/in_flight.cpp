@@ -36,18 +36,18 @@ void in_flight::forget(scheduling::delivery_number number) {
             std::erase_if(deliveries_, [](const held_delivery& each) { return !each.message; });
 }
 
-bool in_flight::is_first(scheduling::delivery_number number, const scheduling::origin& from,
-                         proto::channel_id on) const {
+bool in_flight::is_first(scheduling::delivery_number number, const scheduling::origin& origin,
+                         proto::channel_id channel_id) const {
     for (auto each = deliveries_.begin(); each != deliveries_.end() && each->number < number;
          ++each)
-        if (each->is_unsettled() && each->from == from && each->message->channel() == on)
+        if (each->is_unsettled() && each->from == origin && each->message->channel() == channel_id)
             return false;
     return true;
 }
 
-std::size_t in_flight::unsettled_count(const scheduling::origin& from) const {
-    const auto is_counted = [&from](const held_delivery& each) {
-        return each.is_unsettled() && each.from == from;
+std::size_t in_flight::unsettled_count(const scheduling::origin& origin) const {
+    const auto is_counted = [&origin](const held_delivery& each) {
+        return each.is_unsettled() && each.from == origin;
     };
     return static_cast<std::size_t>(std::ranges::count_if(deliveries_, is_counted));
 }
@@ -63,9 +63,10 @@ std::vector<in_flight::closed_channel> in_flight::take_closed_channels() {
     for (held_delivery& each : deliveries_) {
         if (each.from.consumer || !each.is_unsettled())
             continue;
-        const auto* const on = std::get_if<channel>(&each.source);
-        std::optional<close_reason> reason =
-            on != nullptr ? on->reason() : std::get<consumer>(each.source).reason();
+        const auto* const probe_channel = std::get_if<channel>(&each.source);
+        std::optional<close_reason> reason = probe_channel != nullptr
+                                                 ? probe_channel->reason()
+                                                 : std::get<consumer>(each.source).reason();
         if (!reason)
             continue;
         each.source = {};

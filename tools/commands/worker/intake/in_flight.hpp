@@ -43,9 +43,9 @@ class in_flight {
     void forget(scheduling::delivery_number number);
 
     /// True if that channel has no unsettled delivery before `number`.
-    bool is_first(scheduling::delivery_number number, const scheduling::origin& from,
-                  proto::channel_id on) const;
-    std::size_t unsettled_count(const scheduling::origin& from) const;
+    bool is_first(scheduling::delivery_number number, const scheduling::origin& origin,
+                  proto::channel_id channel_id) const;
+    std::size_t unsettled_count(const scheduling::origin& origin) const;
     bool has_unsettled_probe() const;
     std::size_t bytes() const { return bytes_; }
 

@@ -22,27 +22,27 @@ constexpr std::chrono::seconds unavailable_pause_max{1};
 constexpr int quiet_check_count_max = 50;
 
 /// At a limit on channels it first makes the services give up theirs.
-asio::awaitable<consumer> open_consumer(connections& over, work_queue& queue,
+asio::awaitable<consumer> open_consumer(connections& pool, work_queue& queue,
                                         consumer_options options) {
     while (true) {
         const table arguments = queue.consumer_arguments;
         options.arguments = arguments.view();
         try {
-            consumer opened = co_await over.main().open_consumer(queue.name, options);
+            consumer opened = co_await pool.main().open_consumer(queue.name, options);
             co_return opened;
         } catch (const error& refusal) {
             if (drop_arguments(queue, refusal, !arguments.empty()))
                 continue;
-            if (!over.make_room(refusal))
+            if (!pool.make_room(refusal))
                 throw;
         }
-        co_await over.await_closed_channels();
+        co_await pool.await_closed_channels();
     }
 }
 
-asio::awaitable<bool> may_lack_leader_for(consumer on, std::string queue) {
+asio::awaitable<bool> may_lack_leader_for(consumer source, std::string queue) {
     try {
-        const queue_counts counts = co_await read_queue_counts(on, queue);
+        const queue_counts counts = co_await read_queue_counts(source, queue);
         co_return may_lack_leader(counts);
     } catch (const error&) {
         co_return false; // there is no channel, so nothing is left to cancel
@@ -52,8 +52,8 @@ asio::awaitable<bool> may_lack_leader_for(consumer on, std::string queue) {
 } // namespace
 
 /// A quorum queue whose leader is busy for 250 ms reports no messages and no consumers.
-asio::awaitable<bool> is_empty_for(consumer on, std::string queue) {
-    const queue_counts counts = co_await read_queue_counts(on, queue);
+asio::awaitable<bool> is_empty_for(consumer source, std::string queue) {
+    const queue_counts counts = co_await read_queue_counts(source, queue);
     co_return counts.ready == 0 && counts.consumers > 0;
 }
 
@@ -65,34 +65,34 @@ bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments)
     return true;
 }
 
-queue_consumer::queue_consumer(const strand& executor, connections& over, work_queue& queue,
-                               scheduling::origin from, const delivery_sink& sink,
-                               on_cancel when_cancelled, handlers report)
+queue_consumer::queue_consumer(const strand& executor, connections& pool, work_queue& queue,
+                               scheduling::origin origin, const delivery_sink& sink,
+                               on_cancel cancel_policy, handlers report)
     : strand_(executor),
-      over_(over),
+      pool_(pool),
       queue_(queue),
-      from_(from),
+      origin_(origin),
       sink_(sink),
       report_(std::move(report)),
       options_(sink.options),
-      life_({.outlives_cancel = when_cancelled == on_cancel::consume_again,
-             .away_time_max = std::chrono::milliseconds::max(),
-             .away_pause_max = unavailable_pause_max}),
+      subscription_({.outlives_cancel = cancel_policy == on_cancel::consume_again,
+                     .away_time_max = std::chrono::milliseconds::max(),
+                     .away_pause_max = unavailable_pause_max}),
       cancelled_(executor) {
     options_.outlives_channel = false; // it recovers by itself, to report what was taken back
-    life_.want(aim::rest);
+    subscription_.want(aim::rest);
 }
 
 void queue_consumer::subscribe(std::size_t prefetch) {
     options_.prefetch_count = static_cast<std::uint16_t>(prefetch);
-    life_.want(aim::consume);
+    subscription_.want(aim::consume);
 }
 
 /// cancel() aborts the opening. Otherwise the client would finish it after a reconnect, and closing
 /// the consumer then would return its first task as redelivered.
 asio::awaitable<void> queue_consumer::prepare() {
-    const asio::cancellation_state of_caller = co_await asio::this_coro::cancellation_state;
-    if (auto slot = of_caller.slot(); slot.is_connected())
+    const asio::cancellation_state caller_state = co_await asio::this_coro::cancellation_state;
+    if (auto slot = caller_state.slot(); slot.is_connected())
         slot.assign([this](asio::cancellation_type type) { abort_prepare_.emit(type); });
     try {
         auto token = asio::bind_cancellation_slot(abort_prepare_.slot(), asio::use_awaitable);
@@ -102,7 +102,7 @@ asio::awaitable<void> queue_consumer::prepare() {
             throw;
     }
     if (!is_wanted()) {
-        life_.become(state::idle);
+        subscription_.become(state::idle);
         co_await close();
     }
 }
@@ -111,9 +111,9 @@ asio::awaitable<void> queue_consumer::open() {
     if (is_open() || !is_wanted())
         co_return;
     has_arguments_ = !queue_.consumer_arguments.empty();
-    consumer_ = co_await open_consumer(over_, queue_, options_);
+    consumer_ = co_await open_consumer(pool_, queue_, options_);
     ++generation_;
-    life_.become(state::consuming);
+    subscription_.become(state::consuming);
     if (!is_wanted()) // it was cancelled meanwhile
         cancel(awaits_quiet_);
 }
@@ -122,15 +122,15 @@ asio::awaitable<void> queue_consumer::run() {
     is_running_ = true;
     try {
         co_await open_when_available();
-        while (!life_.is_at_rest()) {
+        while (!subscription_.is_at_rest()) {
             const error interruption = co_await read();
-            life_.become(state::idle);
+            subscription_.become(state::idle);
             co_await recover(interruption);
         }
     } catch (const error& fault) {
         report_.on_failed(fault);
     }
-    life_.want(aim::rest);
+    subscription_.want(aim::rest);
     is_running_ = false;
     // The channel closes with its last delivery. Only then does a classic queue give its backlog to
     // the next single active consumer. Source: RabbitMQ, rabbit_amqqueue_process.erl,
@@ -147,8 +147,8 @@ asio::awaitable<error> queue_consumer::read() {
             if (sink_.is_full())
                 co_await sink_.await_space();
             delivery next = co_await consumer_.next();
-            life_.shorten_pause();
-            sink_.put(from_, consumer_, std::move(next));
+            subscription_.shorten_pause();
+            sink_.put(origin_, consumer_, std::move(next));
         }
     } catch (const error& interruption) {
         co_return interruption;
@@ -172,7 +172,7 @@ asio::awaitable<void> queue_consumer::recover(error interruption) {
     if (is_cancelled_by_broker) {
         const bool goes_on = co_await pause_after(proto::interruption::cancelled);
         if (!goes_on) {
-            const bool exists = co_await may_exist(over_.main(), queue_.name);
+            const bool exists = co_await may_exist(pool_.main(), queue_.name);
             throw exists ? interruption : error(failure{make_error_code(reply_code::not_found)});
         }
     }
@@ -208,14 +208,14 @@ asio::awaitable<void> queue_consumer::open_when_available() {
 
 /// Returns false, at once, if the consumer does not outlive such an interruption.
 asio::awaitable<bool> queue_consumer::pause_after(proto::interruption reason) {
-    const auto pause = life_.interrupted(reason, std::chrono::steady_clock::now());
+    const auto pause = subscription_.interrupted(reason, std::chrono::steady_clock::now());
     if (pause && is_wanted())
         co_await cancelled_.wait_for(*pause);
     co_return pause.has_value();
 }
 
 void queue_consumer::cancel(bool awaits_quiet) {
-    life_.want(aim::rest);
+    subscription_.want(aim::rest);
     awaits_quiet_ = awaits_quiet;
     cancelled_.now();
     if (is_open() && awaits_quiet)
@@ -252,7 +252,7 @@ asio::awaitable<void> queue_consumer::cancel_when_quiet(std::uint64_t generation
 
 /// If this fails, the channel is closed, and read() notices.
 void queue_consumer::send_cancel() {
-    life_.become(state::cancelling);
+    subscription_.become(state::cancelling);
     consumer_.cancel(asio::detached);
     report_.on_cancelling();
 }

@@ -24,7 +24,7 @@ bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments)
 /// While the queue has messages, one of them is on its way to a consumer with credit. When it has
 /// none, that may still be true of its last one, but the next answer comes after that delivery. So
 /// a cancel is safe after two empty answers in a row. *Errors*: throws taskwire::error.
-asio::awaitable<bool> is_empty_for(consumer on, std::string queue);
+asio::awaitable<bool> is_empty_for(consumer source, std::string queue);
 
 /// One of the scheduler's consumers. From `subscribe` to `cancel` it keeps a consumer on the
 /// broker, and starts a new one on a new channel after each interruption.
@@ -50,8 +50,8 @@ class queue_consumer {
         std::function<asio::awaitable<bool>()> check_leader = {};
     };
 
-    queue_consumer(const strand& executor, connections& over, work_queue& queue,
-                   scheduling::origin from, const delivery_sink& sink, on_cancel when_cancelled,
+    queue_consumer(const strand& executor, connections& pool, work_queue& queue,
+                   scheduling::origin origin, const delivery_sink& sink, on_cancel cancel_policy,
                    handlers report);
     queue_consumer(const queue_consumer&) = delete;
     queue_consumer& operator=(const queue_consumer&) = delete;
@@ -75,9 +75,9 @@ class queue_consumer {
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
 
-    std::size_t queue() const { return from_.queue; }
-    bool is_wanted() const { return life_.wants(aim::consume); }
-    bool is_open() const { return life_.is(state::consuming); }
+    std::size_t queue() const { return origin_.queue; }
+    bool is_wanted() const { return subscription_.wants(aim::consume); }
+    bool is_open() const { return subscription_.is(state::consuming); }
     bool is_running() const { return is_running_; }
     /// True if the queue has no ready messages. The answer comes after all earlier deliveries to
     /// this consumer. *Errors*: throws taskwire::error; if the queue is gone, that ends the
@@ -97,14 +97,14 @@ class queue_consumer {
     void send_cancel();
 
     strand strand_;
-    connections& over_;
+    connections& pool_;
     work_queue& queue_;
-    scheduling::origin from_;
+    scheduling::origin origin_;
     const delivery_sink& sink_;
     handlers report_;
     consumer_options options_;
     consumer consumer_;
-    proto::subscription life_;
+    proto::subscription subscription_;
     wake_up cancelled_;
     asio::cancellation_signal abort_prepare_;
     std::uint64_t generation_ = 0; // of consumer_

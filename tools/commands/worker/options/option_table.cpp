@@ -24,7 +24,7 @@ std::string parse_pause_check(const std::string& text, std::chrono::milliseconds
     return text == "never" ? "" : parse_positive_duration(text, out);
 }
 
-constexpr std::uint64_t lost_run_count_limit = 20; // beyond that RabbitMQ 4 drops the task
+constexpr std::uint64_t crash_count_limit = 20; // beyond that RabbitMQ 4 drops the task
 
 /// The processors that this process may use; a scheduler may allow fewer than there are.
 std::size_t processor_count() {
@@ -53,12 +53,12 @@ std::string parse_percent(std::string_view text, unsigned& out) {
 }
 
 option_value takes_statuses(scheduling::exit_statuses& out) {
-    std::vector<std::size_t> usual;
+    std::vector<std::size_t> defaults;
     for (std::size_t each = 0; each < out.size(); ++each)
         if (out[each])
-            usual.push_back(each);
-    return takes::parsed("LIST", out, parse_exit_statuses, fmt::format("{}", fmt::join(usual, ",")),
-                         {"none"});
+            defaults.push_back(each);
+    return takes::parsed("LIST", out, parse_exit_statuses,
+                         fmt::format("{}", fmt::join(defaults, ",")), {"none"});
 }
 
 option_group task_options(worker_options& out, raw_options& raw) {
@@ -127,7 +127,7 @@ option_group retry_options(worker_options& out, raw_options& raw) {
               "This keeps failed tasks from all returning at once."},
              {"--fail-codes", takes_statuses(rules.final_statuses),
               "Exit statuses that fail a task without a retry", "LIST is like 1,3,70-79, or none."},
-             {"--max-crashes", takes::number(rules.lost_run_count_max, {1, lost_run_count_limit}),
+             {"--max-crashes", takes::number(rules.lost_run_count_max, {1, crash_count_limit}),
               "Fail a task after N workers have died while running it"},
              {"--breaker", takes::number(out.failure_count_max, {0}),
               "Open the circuit breaker after N consecutive failures",

@@ -68,9 +68,9 @@ std::string parse_reply_timeout(const std::string& text, reply_timeouts& out) {
 
 /// `${#}` belongs to the shell, and `{{.}}` to a Go template.
 bool has_placeholder(std::string_view argument, std::string_view placeholder) {
-    for (std::size_t at = argument.find(placeholder); at != std::string_view::npos;
-         at = argument.find(placeholder, at + 1))
-        if (at == 0 || (argument[at - 1] != '$' && argument[at - 1] != '{'))
+    for (std::size_t position = argument.find(placeholder); position != std::string_view::npos;
+         position = argument.find(placeholder, position + 1))
+        if (position == 0 || (argument[position - 1] != '$' && argument[position - 1] != '{'))
             return true;
     return false;
 }
@@ -83,14 +83,15 @@ void warn_of_parallel_placeholders(worker_options& options) {
         {"{/.}", R"-("$(basename "${1%.*}")" in sh -c 'LINE' sh {})-"},
         {"{#}", "{id}, or $TASK_ID in a shell line"},
         {"{%}", "{slot}, or $TASK_SLOT in a shell line"}};
-    for (const auto& [theirs, ours] : equivalents) {
-        const auto uses_it = [placeholder = theirs](const std::string& argument) {
+    for (const auto& [token, equivalent] : equivalents) {
+        const auto uses_placeholder = [placeholder = token](const std::string& argument) {
             return has_placeholder(argument, placeholder);
         };
-        if (theirs != options.body_placeholder && std::ranges::any_of(options.command, uses_it))
+        if (token != options.body_placeholder &&
+            std::ranges::any_of(options.command, uses_placeholder))
             options.shared.warnings.push_back(fmt::format(
-                "GNU parallel's {} is not replaced, so every task gets it as it is; use {}", theirs,
-                ours));
+                "GNU parallel's {} is not replaced, so every task gets it as it is; use {}", token,
+                equivalent));
     }
 }
 

@@ -52,7 +52,7 @@ asio::awaitable<publish_result> result_publisher::publish(scheduling::outgoing m
         else
             result = co_await send_next_task(message, *task, id);
     } catch (const error& fault) {
-        const advice_context context = make_advice_context(log_.tool(), by_.broker(), queue);
+        const advice_context context = make_advice_context(log_.tool(), control_.broker(), queue);
         warn(queue, advise(fault, context).problem);
     }
     co_return result;
@@ -76,14 +76,14 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
     const std::string_view body = result.output ? result.output->bytes : std::string_view{};
     if (failing_.needs_check(queue, clock::now()))
         co_await check_availability(queue);
-    publish_outcome outcome = co_await by_.publish(queue, properties, body);
+    publish_outcome outcome = co_await control_.publish(queue, properties, body);
     if (outcome.code() == errc::header_exceeds_frame_max) {
         status.stderr_tail = {};
         if (status.error)
             status.error = status.error->substr(0, short_error_size);
         headers = make_reply_headers(status);
         properties.headers = headers.view();
-        outcome = co_await by_.publish(queue, properties, body);
+        outcome = co_await control_.publish(queue, properties, body);
     }
     if (is_direct(queue) && outcome.code() == reply_code::internal_error) {
         // RabbitMQ 3.10 closes the connection if it cannot decode the name.
@@ -161,9 +161,9 @@ asio::awaitable<void> result_publisher::check_availability(std::string queue) {
 /// The results of other tasks must not wait behind this request.
 /// Anybody can choose this name, so it must not get the chance to close the main connection.
 asio::awaitable<queue_counts> result_publisher::count_replies(std::string queue) {
-    const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, by_.broker());
+    const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, control_.broker());
     const side_channel channel =
-        co_await over_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
+        co_await pool_.open_side_channel(is_risky ? request_risk::always : request_risk::none);
     const queue_counts counts = co_await read_queue_counts(channel, queue);
     co_return counts;
 }
@@ -178,15 +178,16 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
         reader.read(body); // output_capture has checked it
         body = reader.body();
     }
-    const task_overrides& own = reader.settings();
+    const task_overrides& overrides = reader.settings();
     const std::string derived_id = chained_id(id, message.position + 1);
-    const std::string_view next_id = message_id_of(own.properties).value_or(derived_id);
+    const std::string_view next_id = message_id_of(overrides.properties).value_or(derived_id);
     const auto now = std::chrono::system_clock::now();
     property_builder builder(inherited_from(parent));
     builder.make(next_id, static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(now)), {},
-                 {.not_before_ms = postpone(own.start, now).not_before_ms});
-    const spec::basic::properties& properties = builder.overlay(own.properties);
-    const publish_outcome outcome = co_await by_.publish(options_.next_queue, properties, body);
+                 {.not_before_ms = postpone(overrides.start, now).not_before_ms});
+    const spec::basic::properties& properties = builder.overlay(overrides.properties);
+    const publish_outcome outcome =
+        co_await control_.publish(options_.next_queue, properties, body);
     if (outcome.what() != publish_outcome::kind::returned)
         co_return judge(options_.next_queue, outcome);
     if (clock::now() < next_check_at_) // many are returned together
@@ -205,7 +206,7 @@ publish_result result_publisher::judge(const std::string& queue, const publish_o
         return publish_result::confirmed;
     if (outcome.code() == reply_code::access_refused) {
         on_forbidden_(advise(outcome.code(), outcome.text(),
-                             make_advice_context(log_.tool(), by_.broker(), queue)));
+                             make_advice_context(log_.tool(), control_.broker(), queue)));
         return publish_result::forbidden;
     }
     warn(queue, outcome.what() == publish_outcome::kind::nacked
@@ -217,7 +218,7 @@ publish_result result_publisher::judge(const std::string& queue, const publish_o
 asio::awaitable<bool> result_publisher::ensure_next_queue() {
     const std::string& queue = options_.next_queue;
     try {
-        co_await read_queue_counts(by_, queue);
+        co_await read_queue_counts(control_, queue);
         co_return true;
     } catch (const error& fault) {
         if (is_away(fault))
@@ -230,8 +231,8 @@ asio::awaitable<bool> result_publisher::ensure_next_queue() {
     if (options_.shared.must_exist)
         co_return false;
     const std::string failed_queue = failed_queue_of(queue);
-    co_await create_failed_queue(by_, failed_queue);
-    co_await declare(by_, plan_work_queue(queue, options_.shared.type, failed_queue));
+    co_await create_failed_queue(control_, failed_queue);
+    co_await declare(control_, plan_work_queue(queue, options_.shared.type, failed_queue));
     log_.info(fmt::format("created queue '{}', and '{}' for tasks that fail", queue, failed_queue));
     co_return true;
 }

@@ -24,10 +24,10 @@ namespace taskwire::tools::worker {
 class result_publisher {
   public:
     /// `on_forbidden`: the user may not publish at all.
-    result_publisher(connections& over, const worker_options& options, reporter& log,
+    result_publisher(connections& pool, const worker_options& options, reporter& log,
                      std::function<void(const advice&)> on_forbidden)
-        : by_(over.control()),
-          over_(over),
+        : control_(pool.control()),
+          pool_(pool),
           options_(options),
           log_(log),
           on_forbidden_(std::move(on_forbidden)),
@@ -58,8 +58,8 @@ class result_publisher {
     publish_result judge(const std::string& queue, const publish_outcome& outcome);
     void warn(const std::string& queue, const std::string& problem);
 
-    control_channel& by_;
-    connections& over_;
+    control_channel& control_;
+    connections& pool_;
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;

@@ -162,11 +162,11 @@ child_spec child_slot::make_spec() {
     spec.input = &input_;
     spec.kill_after = options.kill_after;
     spec.family = context_.family;
-    spec.sink = [this](output_stream which, std::string_view bytes) {
-        if (which == output_stream::standard_output)
+    spec.sink = [this](output_stream stream, std::string_view bytes) {
+        if (stream == output_stream::standard_output)
             return on_stdout(scanner_.feed(bytes));
         stderr_tail_.feed(bytes);
-        output().take(which, bytes);
+        output().take(stream, bytes);
     };
     spec.may_read = std::bind_front(&child_slot::may_read, this);
     spec.on_stdout_end = [this] {
@@ -346,10 +346,10 @@ task_output& child_slot::output() {
     return *output_;
 }
 
-bool child_slot::may_read(output_stream which) {
+bool child_slot::may_read(output_stream stream) {
     const bool has_room = !output_ && context_.out.pending() < command_output::unread_max;
-    const bool result = has_room || output().may_take(which);
-    if (which == output_stream::standard_output)
+    const bool result = has_room || output().may_take(stream);
+    if (stream == output_stream::standard_output)
         is_stdout_paused_ = !result;
     return result;
 }

@@ -95,7 +95,7 @@ class child_slot {
     // what the child prints
     run_label label() const;
     task_output& output();
-    bool may_read(output_stream which);
+    bool may_read(output_stream stream);
     void end_output();
 
     shared_state& shared_;

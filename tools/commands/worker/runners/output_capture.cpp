@@ -40,10 +40,10 @@ std::string split_into_tasks(chain_format format, scheduling::run_output& output
     return {};
 }
 
-scheduling::run_result unfit(scheduling::run_result run, const std::string& why) {
+scheduling::run_result unfit(scheduling::run_result run, const std::string& reason) {
     return {.status = scheduling::run_status::failed,
             .wall_time = run.wall_time,
-            .error = "unfit as a result: " + why,
+            .error = "unfit as a result: " + reason,
             .stderr_tail = std::move(run.stderr_tail),
             .may_succeed = false};
 }

@@ -23,8 +23,8 @@ inline any_runner make_runner(runner_context context) {
 }
 
 /// True while a long-lived handler cannot start.
-inline bool is_failing_to_start(const any_runner& which) {
-    const auto* handlers = std::get_if<stay_open_runner>(&which);
+inline bool is_failing_to_start(const any_runner& runner) {
+    const auto* handlers = std::get_if<stay_open_runner>(&runner);
     return handlers != nullptr && handlers->is_failing_to_start();
 }
 
@@ -32,12 +32,12 @@ inline std::string_view recent_stderr(const any_runner& runner, std::size_t slot
     return std::visit([slot](const auto& each) { return each.recent_stderr(slot); }, runner);
 }
 
-/// Calls `use` if the runner keeps processes between its runs, and returns true then.
+/// Calls `operation` if the runner keeps processes between its runs, and returns true then.
 template <class Function>
-bool if_long_lived(any_runner& which, Function use) {
-    auto* const handlers = std::get_if<stay_open_runner>(&which);
+bool if_long_lived(any_runner& runner, Function operation) {
+    auto* const handlers = std::get_if<stay_open_runner>(&runner);
     if (handlers != nullptr)
-        use(*handlers);
+        operation(*handlers);
     return handlers != nullptr;
 }
 

@@ -87,9 +87,10 @@ std::vector<std::string_view> find_variables(std::string_view text) {
     constexpr std::string_view letters =
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
     std::vector<std::string_view> result;
-    for (std::size_t at = text.find(field_prefix); at != std::string_view::npos;
-         at = text.find(field_prefix, at + 1))
-        result.push_back(text.substr(at, text.find_first_not_of(letters, at) - at));
+    for (std::size_t position = text.find(field_prefix); position != std::string_view::npos;
+         position = text.find(field_prefix, position + 1))
+        result.push_back(
+            text.substr(position, text.find_first_not_of(letters, position) - position));
     return result;
 }
 
@@ -122,11 +123,11 @@ void add_nested_fields(std::string_view variable, const json_object& object,
                        const std::string& parent, field_values& out) {
     for (const json_member& each : object.members) {
         const std::string path = parent + std::string(each.name);
-        const std::string own = field_variable(path);
+        const std::string path_variable = field_variable(path);
         json_object inner;
-        if (own == variable)
-            add_field(own, path, each, out);
-        else if (variable.starts_with(own + "_") && !split_container(each.source, inner))
+        if (path_variable == variable)
+            add_field(path_variable, path, each, out);
+        else if (variable.starts_with(path_variable + "_") && !split_container(each.source, inner))
             add_nested_fields(variable, inner, path + ".", out);
     }
 }
@@ -204,12 +205,13 @@ void set_field_variables(const task_fields& fields, std::vector<std::string>& en
 
 std::vector<std::string> find_field_placeholders(std::string_view text) {
     std::vector<std::string> names;
-    for (std::size_t at = text.find("{."); at != std::string_view::npos;
-         at = text.find("{.", at + 1)) {
-        const std::size_t end = text.find_first_of("{}", at + 2);
-        const bool is_go_template = text.substr(0, at).ends_with('{');
-        if (end != std::string_view::npos && text[end] == '}' && end > at + 2 && !is_go_template)
-            names.emplace_back(text.substr(at + 2, end - at - 2));
+    for (std::size_t position = text.find("{."); position != std::string_view::npos;
+         position = text.find("{.", position + 1)) {
+        const std::size_t end = text.find_first_of("{}", position + 2);
+        const bool is_go_template = text.substr(0, position).ends_with('{');
+        if (end != std::string_view::npos && text[end] == '}' && end > position + 2 &&
+            !is_go_template)
+            names.emplace_back(text.substr(position + 2, end - position - 2));
     }
     return names;
 }
@@ -217,13 +219,13 @@ std::vector<std::string> find_field_placeholders(std::string_view text) {
 std::vector<std::string_view> find_required_variables(std::string_view text) {
     std::vector<std::string_view> result;
     for (const std::string_view name : find_variables(text)) {
-        const auto at = static_cast<std::size_t>(name.data() - text.data());
-        const std::size_t end = at + name.size();
-        const std::string_view after =
+        const auto position = static_cast<std::size_t>(name.data() - text.data());
+        const std::size_t end = position + name.size();
+        const std::string_view suffix =
             text.substr(end + (text.substr(end).starts_with(':') ? 1 : 0));
-        const bool has_default = after.find_first_of("-=+") == 0;
-        if (text.substr(0, at).ends_with('$') ||
-            (text.substr(0, at).ends_with("${") && !has_default))
+        const bool has_default = suffix.find_first_of("-=+") == 0;
+        if (text.substr(0, position).ends_with('$') ||
+            (text.substr(0, position).ends_with("${") && !has_default))
             result.push_back(name);
     }
     return result;

@@ -32,30 +32,31 @@ command_streams::command_streams(const runner_context& context)
       err_screen(examine_terminal(STDERR_FILENO, context.options.shared.color)) {}
 
 task_output::task_output(const runner_context& context, command_streams& streams,
-                         const run_label& label, const std::function<void()>& read_on) {
+                         const run_label& label, const std::function<void()>& resume_reading) {
     const worker_options& options = context.options;
     const std::size_t held_max = options.group_size_max;
-    printed_ = streams.merged.open(read_on, shape_for(options, label, streams.out_screen, held_max),
-                                   shape_for(options, label, streams.err_screen,
-                                             std::min(held_max, redrawn_line::backlog_max / 4)));
+    printed_ =
+        streams.merged.open(resume_reading, shape_for(options, label, streams.out_screen, held_max),
+                            shape_for(options, label, streams.err_screen,
+                                      std::min(held_max, redrawn_line::backlog_max / 4)));
     if (options.logs_json && options.printing != output_mode::discard) {
         const auto log_line = [&context, label](std::string line) {
             context.on_event(label.event(scheduling::event_kind::printed, std::move(line)));
         };
         logged_ = std::make_shared<stderr_log>(context.executor, context.log.line().buffer(),
-                                               log_line, read_on);
+                                               log_line, resume_reading);
     }
 }
 
-bool task_output::may_take(output_stream which) {
-    const bool is_logged = logged_ && which == output_stream::standard_error;
-    return is_logged ? !logged_->is_waiting() : printed_->may_take(which);
+bool task_output::may_take(output_stream stream) {
+    const bool is_logged = logged_ && stream == output_stream::standard_error;
+    return is_logged ? !logged_->is_waiting() : printed_->may_take(stream);
 }
 
-void task_output::take(output_stream which, std::string_view bytes) {
-    if (logged_ && which == output_stream::standard_error)
+void task_output::take(output_stream stream, std::string_view bytes) {
+    if (logged_ && stream == output_stream::standard_error)
         return logged_->take(bytes);
-    printed_->take(which, bytes);
+    printed_->take(stream, bytes);
 }
 
 /// A stdout that fails terminates the run, which can destroy this object in part::end().

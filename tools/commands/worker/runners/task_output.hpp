@@ -26,12 +26,12 @@ struct command_streams {
 /// *Thread safety*: none; everything on the strand.
 class task_output {
   public:
-    /// `read_on` is called when may_take() may have become true.
+    /// `resume_reading` is called when may_take() may have become true.
     task_output(const runner_context& context, command_streams& streams, const run_label& label,
-                const std::function<void()>& read_on);
+                const std::function<void()>& resume_reading);
 
-    bool may_take(output_stream which);
-    void take(output_stream which, std::string_view bytes);
+    bool may_take(output_stream stream);
+    void take(output_stream stream, std::string_view bytes);
 
     /// No more comes. Calls back, perhaps at once, when stderr is logged and, with
     /// `awaits_stdout`, when stdout is written. The callback may destroy this object.

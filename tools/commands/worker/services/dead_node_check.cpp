@@ -50,10 +50,10 @@ asio::awaitable<bool> dead_node_check::may_hold_tasks() {
 }
 
 asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained_consumers() {
-    const std::uint64_t own = context_.intake.consumer_count(queue_.number);
+    const std::uint64_t own_consumer_count = context_.intake.consumer_count(queue_.number);
     const queue_counts counts = co_await context_.counter.read(queue_.name);
-    if (counts.consumers <= own) // a busy leader reports none
-        co_return counts.consumers == own ? stats::count(0) : std::nullopt;
+    if (counts.consumers <= own_consumer_count) // a busy leader reports none
+        co_return counts.consumers == own_consumer_count ? stats::count(0) : std::nullopt;
 
     if (!reader_)
         reader_.emplace(
@@ -75,7 +75,7 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
         return each.host == host_name() && std::cmp_equal(each.pid, ::getpid());
     });
     co_return scheduling::saturating_sub(sample.other_consumers().value_or(0),
-                                         has_answered ? 0 : own);
+                                         has_answered ? 0 : own_consumer_count);
 }
 
 /// Without the configure permission, the worker has not read the queue's type at its start.

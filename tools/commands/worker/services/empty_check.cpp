@@ -64,12 +64,12 @@ void empty_check::own_retries::on_sample(bool may_reject_now, bool is_shared) {
 }
 
 void empty_check::on_retried(const scheduling::task_event& retried) {
-    own_retries& own = retries_[retried.queue.value_or(0)];
-    if (own.due_by_attempt.empty())
-        own.may_reject.reset();
-    if (own.due_by_attempt.size() < followed_retry_count_max)
-        own.due_by_attempt.emplace(std::pair(retried.task_id, retried.count),
-                                   clock::now() + retried.time);
+    own_retries& retries = retries_[retried.queue.value_or(0)];
+    if (retries.due_by_attempt.empty())
+        retries.may_reject.reset();
+    if (retries.due_by_attempt.size() < followed_retry_count_max)
+        retries.due_by_attempt.emplace(std::pair(retried.task_id, retried.count),
+                                       clock::now() + retried.time);
     if (!std::exchange(is_watching_, true))
         wake();
 }
@@ -104,12 +104,14 @@ asio::awaitable<void> empty_check::sample(const work_queue& queue) {
     const std::uint64_t delivered = queue.delivery_count;
     try {
         const queue_counts counts = co_await context_.counter.read(queue.name);
-        const std::size_t own = context_.intake.consumer_count(queue.number) +
-                                context_.intake.lingering_consumer_count(queue.number);
-        const std::size_t on_the_way = scheduling::saturating_sub(
+        const std::size_t own_consumer_count =
+            context_.intake.consumer_count(queue.number) +
+            context_.intake.lingering_consumer_count(queue.number);
+        const std::size_t in_transit_max = scheduling::saturating_sub(
             context_.tasks.options().prefetch, context_.tasks.held_tasks().size());
-        const bool has_shrunk = counts.ready + queue.delivery_count + on_the_way < retries.total;
-        retries.on_sample(counts.ready > 0, has_shrunk || counts.consumers > own);
+        const bool has_shrunk =
+            counts.ready + queue.delivery_count + in_transit_max < retries.total;
+        retries.on_sample(counts.ready > 0, has_shrunk || counts.consumers > own_consumer_count);
         retries.total = std::max(retries.total, counts.ready + delivered);
     } catch (const error& fault) {
         if (is_away(fault))
@@ -124,12 +126,12 @@ bool empty_check::are_retries_back(const work_queue& queue) {
     const std::uint64_t count = retries.hidden.size();
     if (count == 0)
         return true;
-    const std::string which =
+    const std::string subject =
         count == 1 ? "a task that failed is" : fmt::format("{} tasks that failed are", count);
     if (retries.hidden.is_overdue(clock::now())) {
         retries = {};
         context_.log.error(
-            fmt::format("{} due for a retry, but did not return to the queue", which),
+            fmt::format("{} due for a retry, but did not return to the queue", subject),
             "to check the queues: rabbitmqctl list_queues name messages");
         has_lost_tasks_ = true;
         return true;
@@ -137,7 +139,7 @@ bool empty_check::are_retries_back(const work_queue& queue) {
     context_.log.warning_once(
         fmt::format("waiting: {} due for a retry, but '{}' was full or unavailable; the broker "
                     "tries again every three minutes",
-                    which, queue.name));
+                    subject, queue.name));
     return false;
 }
 
@@ -193,10 +195,10 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
 asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     bool are_empty = co_await queue.retries.are_empty();
     if (context_.over.control().lacks_channel()) {
-        const std::function<asio::awaitable<void>()> use = [&]() -> asio::awaitable<void> {
+        const std::function<asio::awaitable<void>()> recheck = [&]() -> asio::awaitable<void> {
             are_empty = co_await queue.retries.are_empty();
         };
-        co_await context_.intake.lend_channel(use);
+        co_await context_.intake.lend_channel(recheck);
     }
     co_return are_empty;
 }

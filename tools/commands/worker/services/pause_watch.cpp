@@ -83,10 +83,10 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
     if (borrows_channel_) {
         if (queue_.pause_problem.empty()) // the tasks that are here must leave their channels
             context_.intake.call(&scheduler::set_paused, queue_.number, false);
-        const std::function<asio::awaitable<void>()> use = [this] {
+        const std::function<asio::awaitable<void>()> read_marker = [this] {
             return read_on_lent_channel();
         };
-        co_await context_.intake.lend_channel(use);
+        co_await context_.intake.lend_channel(read_marker);
     } else if (!is_read) {
         on_unreadable();
     }
@@ -111,8 +111,8 @@ asio::awaitable<bool> pause_watch::read() {
     // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
     bool has_marker = is_paused();
     try {
-        const side_channel on = co_await context_.over.open_side_channel();
-        has_marker = co_await read_pause(on, queue_.name);
+        const side_channel channel = co_await context_.over.open_side_channel();
+        has_marker = co_await read_pause(channel, queue_.name);
         is_forbidden_ = false;
     } catch (const error& fault) {
         obstacle_ = advise(fault, queue_.context).problem;

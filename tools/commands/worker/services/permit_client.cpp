@@ -26,12 +26,12 @@ constexpr std::chrono::seconds permit_roll_time_max{3};
 
 } // namespace
 
-permit_client::permit_client(connections& over, settings options)
-    : strand_(over.executor()),
-      pool_(over),
-      control_(over.control()),
+permit_client::permit_client(connections& pool, settings options)
+    : strand_(pool.executor()),
+      pool_(pool),
+      control_(pool.control()),
       options_(std::move(options)),
-      has_heard_(strand_) {}
+      roll_call_progress_(strand_) {}
 
 asio::awaitable<std::uint64_t> permit_client::execute(scheduling::permit_request request) {
     using request_kind = scheduling::permit_request::kind;
@@ -93,7 +93,7 @@ asio::awaitable<void> permit_client::connect() {
     connection_ = co_await pool_.connection_for(purpose::permits);
     if (!uses_main())
         connection_->plain.wait_closed(
-            [this](const close_reason& why) { options_.on_lost(to_error(why)); });
+            [this](const close_reason& reason) { options_.on_lost(to_error(reason)); });
 }
 
 asio::awaitable<void> permit_client::replace_channel() {
@@ -104,11 +104,11 @@ asio::awaitable<void> permit_client::replace_channel() {
 
 /// Once the broker has refused further consumers on the channel, each gets a channel of its own.
 asio::awaitable<consumer> permit_client::subscribe(std::string name) {
-    channel on = channel_;
+    channel consumer_channel = channel_;
     if (has_consumer_limit_)
-        on = co_await connection_->open_channel();
+        consumer_channel = co_await connection_->open_channel();
     try {
-        consumer added = co_await consumer::open_no_ack(on, name);
+        consumer added = co_await consumer::open_no_ack(consumer_channel, name);
         co_return added;
     } catch (const error& fault) {
         has_consumer_limit_ |= kind_of(fault) == refusal_kind::consumer_limit;
@@ -181,10 +181,10 @@ asio::awaitable<void> permit_client::listen(std::uint64_t number, consumer permi
             const std::string text(message.properties().message_id.value_or(""));
             if (message.properties().correlation_id == roll_call_id_ &&
                 parse_number(text, {0, scheduling::unlimited}, position).empty())
-                heard_.push_back(position);
+                received_positions_.push_back(position);
             else
                 roll_call_id_.clear();
-            has_heard_.now();
+            roll_call_progress_.now();
         }
     } catch (const error& fault) {
         if (permits_.erase(number) > 0 && (uses_main() || connection_->is_open()))
@@ -216,9 +216,9 @@ asio::awaitable<std::uint64_t> permit_client::count_starts() {
 
 /// Counts them with a basic.get, which also restarts their queue's expiry.
 asio::awaitable<std::uint64_t> permit_client::peek_at_records() {
-    const channel on = channel_;
+    const channel record_channel = channel_;
     const spec::basic::get request{.queue = options_.queues.starts.name()};
-    const got oldest = co_await on.request(request);
+    const got oldest = co_await record_channel.request(request);
     renew_records_at_ = clock::now() + records_renewal_interval;
     if (oldest.empty)
         co_return 0;
@@ -231,9 +231,9 @@ asio::awaitable<std::uint64_t> permit_client::peek_at_records() {
     const spec::basic::ack remove{oldest.message.delivery_tag(), false};
     const spec::basic::nack requeue{oldest.message.delivery_tag(), false, true};
     if (is_replaced)
-        co_await on.send(remove);
+        co_await record_channel.send(remove);
     else
-        co_await on.send(requeue);
+        co_await record_channel.send(requeue);
     co_return oldest.message_count + 1;
 }
 
@@ -284,16 +284,18 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
     if (control_.is_blocked())
         co_return 0;
     const std::string id = roll_call_id_ = uuid_source().next();
-    heard_.clear();
+    received_positions_.clear();
     asio::co_spawn(strand_, send_series(id, consumer_count_ * permit_roll_rounds), asio::detached);
     const auto deadline = clock::now() + permit_roll_time_max;
-    while (roll_call_id_ == id && heard_.size() < permit_roll_rounds && clock::now() < deadline)
-        co_await has_heard_.wait_until(deadline);
-    if (std::exchange(roll_call_id_, {}) != id || heard_.size() < permit_roll_rounds)
+    while (roll_call_id_ == id && received_positions_.size() < permit_roll_rounds &&
+           clock::now() < deadline)
+        co_await roll_call_progress_.wait_until(deadline);
+    if (std::exchange(roll_call_id_, {}) != id || received_positions_.size() < permit_roll_rounds)
         co_return 0;
     std::uint64_t live = 0;
-    for (std::size_t at = 1; at < heard_.size(); ++at)
-        live = std::max(live, scheduling::saturating_sub(heard_[at], heard_[at - 1]));
+    for (std::size_t index = 1; index < received_positions_.size(); ++index)
+        live = std::max(live, scheduling::saturating_sub(received_positions_[index],
+                                                         received_positions_[index - 1]));
     const std::uint64_t start_count = co_await count_starts();
     const std::uint64_t still_taken = co_await count_taken(); // those that have left were live
     co_return live + start_count + scheduling::saturating_sub(taken, still_taken);
@@ -310,7 +312,7 @@ asio::awaitable<void> permit_client::send_series(std::string id, std::uint64_t c
 
 void permit_client::abandon_roll_call() {
     roll_call_id_.clear();
-    has_heard_.now();
+    roll_call_progress_.now();
 }
 
 asio::awaitable<bool> permit_client::send_numbered(std::string id, std::uint64_t number) {

@@ -32,7 +32,7 @@ class permit_client {
         std::function<void(const error&)> on_lost;
     };
 
-    permit_client(connections& over, settings options);
+    permit_client(connections& pool, settings options);
 
     /// Opens the channel and declares the queues, ahead of the first request.
     asio::awaitable<void> prepare();
@@ -85,9 +85,9 @@ class permit_client {
     std::uint64_t consumer_count_ = 0; // of all workers, at the last count
     clock::time_point renew_records_at_ = {};
 
-    std::string roll_call_id_;         // "" unless a roll call is under way and undisturbed
-    std::vector<std::uint64_t> heard_; // its messages that the newest consumer has got
-    wake_up has_heard_;
+    std::string roll_call_id_; // "" unless a roll call is under way and undisturbed
+    std::vector<std::uint64_t> received_positions_; // its messages that the newest consumer has got
+    wake_up roll_call_progress_;
 };
 
 } // namespace taskwire::tools::worker

@@ -9,44 +9,46 @@
 namespace taskwire::tools::worker {
 
 asio::awaitable<void> queue_counter::prepare() {
-    if (has_own_channel() || !over_.may_use_main())
+    if (has_own_channel() || !pool_.may_use_main())
         co_return;
     try {
-        channel opened = co_await over_.main().open_channel();
-        if (!over_.is_short_of_channels())
+        channel opened = co_await pool_.main().open_channel();
+        if (!pool_.is_short_of_channels())
             channel_ = std::move(opened);
     } catch (const error& fault) {
-        over_.make_room(fault); // read() does without
+        pool_.make_room(fault); // read() does without
     }
 }
 
 asio::awaitable<queue_counts> queue_counter::read(std::string queue) {
     co_await prepare();
-    side_channel on(over_.control(), {channel_});
+    side_channel request_channel(pool_.control(), {channel_});
     if (!has_own_channel())
-        on = co_await over_.open_side_channel();
-    const queue_counts counts = co_await read_queue_counts(on, queue);
+        request_channel = co_await pool_.open_side_channel();
+    const queue_counts counts = co_await read_queue_counts(request_channel, queue);
     co_return counts;
 }
 
 asio::awaitable<queue_answer> queue_counter::survey(std::string queue) {
-    side_channel on(over_.control());
+    side_channel request_channel(pool_.control());
     try {
-        on = co_await over_.open_side_channel(request_risk::without_leader);
+        request_channel = co_await pool_.open_side_channel(request_risk::without_leader);
     } catch (const error& fault) {
-        co_return no_count{advise(fault, make_advice_context({}, on.broker(), queue)).problem};
+        co_return no_count{
+            advise(fault, make_advice_context({}, request_channel.broker(), queue)).problem};
     }
-    queue_answer answer = co_await tools::survey(on, queue);
+    queue_answer answer = co_await tools::survey(request_channel, queue);
     co_return answer;
 }
 
 asio::awaitable<void> queue_counter::renew(std::string queue) {
-    const side_channel on = co_await over_.open_side_channel(request_risk::without_leader);
-    co_await on.count_by_leader(queue);
+    const side_channel request_channel =
+        co_await pool_.open_side_channel(request_risk::without_leader);
+    co_await request_channel.count_by_leader(queue);
 }
 
 asio::awaitable<broker_version> queue_counter::version() {
-    const table server = co_await over_.main().server_properties();
+    const table server = co_await pool_.main().server_properties();
     co_return version_of(server);
 }
 

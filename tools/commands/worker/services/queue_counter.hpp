@@ -13,7 +13,7 @@ namespace taskwire::tools::worker {
 /// *Errors*: throws taskwire::error.
 class queue_counter {
   public:
-    explicit queue_counter(connections& over) : over_(over) {}
+    explicit queue_counter(connections& pool) : pool_(pool) {}
 
     /// Opens a channel for read() on the main connection, if that is allowed now.
     asio::awaitable<void> prepare();
@@ -24,18 +24,18 @@ class queue_counter {
     bool has_own_channel() const { return channel_ && !channel_.reason(); }
 
     /// True if survey() is put off while tasks run.
-    bool lacks_connection() const { return over_.is_sharing(purpose::control); }
+    bool lacks_connection() const { return pool_.is_sharing(purpose::control); }
     /// See tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
     asio::awaitable<queue_answers> survey_side_by_side(const std::vector<std::string>& queues) {
-        return tools::survey_side_by_side(over_.control(), queues, false);
+        return tools::survey_side_by_side(pool_.control(), queues, false);
     }
     /// Counts with a basic.get, which also restarts the timer of an `expires` policy.
     asio::awaitable<void> renew(std::string queue);
     asio::awaitable<broker_version> version();
 
   private:
-    connections& over_;
+    connections& pool_;
     channel channel_;
 };
 

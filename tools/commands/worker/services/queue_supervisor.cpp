@@ -33,7 +33,7 @@ queue_supervisor::queue_supervisor(const service_context& context,
                                    std::function<void(const advice&)> on_fatal)
     : service(context.executor),
       options_(context.options),
-      over_(context.over),
+      pool_(context.over),
       queues_(context.queues),
       driver_(context.intake),
       connection_(context.outages),
@@ -67,17 +67,17 @@ asio::awaitable<void> queue_supervisor::try_open(std::size_t queue) {
 asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t queue) {
     queue_state& state = states_[queue];
     if (!state.is_set_up) {
-        const setup_result result = co_await set_up(over_, queues_[queue], options_, log_);
+        const setup_result result = co_await set_up(pool_, queues_[queue], options_, log_);
         if (const auto* flaw = std::get_if<advice>(&result))
             co_return *flaw;
         const auto& found = std::get<queue_inspection>(result);
-        work_queue& of = queues_[queue];
-        of.traits = found.traits;
+        work_queue& entry = queues_[queue];
+        entry.traits = found.traits;
         // A classic queue would refuse the consumer's timeout, and does not need it.
-        of.keeps_timeout =
-            (!of.traits.is_complete || !found.obstacle.empty()) && over_.may_overflow();
-        if (of.keeps_timeout || !of.traits.may_be_quorum())
-            of.consumer_arguments = {};
+        entry.keeps_timeout =
+            (!entry.traits.is_complete || !found.obstacle.empty()) && pool_.may_overflow();
+        if (entry.keeps_timeout || !entry.traits.may_be_quorum())
+            entry.consumer_arguments = {};
         state.trait_obstacle = found.obstacle;
         state.is_set_up = true;
         if (depends_on_traits(options_))
@@ -91,23 +91,24 @@ asio::awaitable<std::optional<advice>> queue_supervisor::prepare(std::size_t que
 // --- traits
 
 asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
-    work_queue& of = queues_[queue];
-    if (!of.traits.is_complete && options_.fetches_on_demand() &&
+    work_queue& entry = queues_[queue];
+    if (!entry.traits.is_complete && options_.fetches_on_demand() &&
         states_[queue].reopen_at == scheduling::never) {
-        of.traits.expires = true; // it may, now that no fetch renews it
-        driver_.call(&scheduler::open_queue, queue, of.traits);
+        entry.traits.expires = true; // it may, now that no fetch renews it
+        driver_.call(&scheduler::open_queue, queue, entry.traits);
     }
-    if (of.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
+    if (entry.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
         depends_on_traits(options_))
         co_return;
     try {
-        const queue_inspection found = co_await inspect(over_, of, options_, true);
-        of.traits = found.traits;
+        const queue_inspection found = co_await inspect(pool_, entry, options_, true);
+        entry.traits = found.traits;
         states_[queue].trait_obstacle = found.obstacle;
         if (!driver_.tasks().is_draining())
-            driver_.call(&scheduler::open_queue, queue, of.traits);
+            driver_.call(&scheduler::open_queue, queue, entry.traits);
     } catch (const error& fault) {
-        log_.detail(fmt::format("cannot read the properties of '{}': {}", of.name, fault.what()));
+        log_.detail(
+            fmt::format("cannot read the properties of '{}': {}", entry.name, fault.what()));
     }
 }
 
@@ -205,10 +206,10 @@ asio::awaitable<void> queue_supervisor::run() {
 
 /// It never creates a queue that somebody has deleted.
 asio::awaitable<void> queue_supervisor::try_reopen(std::size_t queue) {
-    work_queue& of = queues_[queue];
+    work_queue& entry = queues_[queue];
     try {
-        const side_channel on = co_await over_.open_side_channel(request_risk::without_leader);
-        co_await require_leader(on, of.name);
+        const side_channel channel = co_await pool_.open_side_channel(request_risk::without_leader);
+        co_await require_leader(channel, entry.name);
         if (is_stopped())
             co_return;
         std::optional<advice> flaw = co_await prepare(queue);
@@ -221,9 +222,9 @@ asio::awaitable<void> queue_supervisor::try_reopen(std::size_t queue) {
             note(queue, fault);
         co_return;
     }
-    if (std::exchange(of.loss, std::nullopt) && !connection_.awaits_queue(of.name))
-        log_.info(fmt::format("queue '{}' is back", of.name));
-    connection_.on_queue_back(of.name);
+    if (std::exchange(entry.loss, std::nullopt) && !connection_.awaits_queue(entry.name))
+        log_.info(fmt::format("queue '{}' is back", entry.name));
+    connection_.on_queue_back(entry.name);
 }
 
 std::optional<exit_code> queue_supervisor::lost_queue_status() const {

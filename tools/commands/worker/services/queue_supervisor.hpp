@@ -58,7 +58,7 @@ class queue_supervisor : public service {
     void lose(std::size_t queue, advice reason);
 
     const worker_options& options_;
-    connections& over_;
+    connections& pool_;
     work_queues& queues_;
     driver& driver_;
     connection_watch& connection_;

@@ -49,8 +49,8 @@ asio::awaitable<void> roll_call_probe::run() {
 /// A queue that is gone counts as back, because the worker can declare it again.
 asio::awaitable<bool> roll_call_probe::is_back() {
     try {
-        const pooled_channel own = co_await context_.over.open_channel(purpose::probe);
-        const side_channel channel(context_.over.control(), own);
+        const pooled_channel opened = co_await context_.over.open_channel(purpose::probe);
+        const side_channel channel(context_.over.control(), opened);
         co_await read_queue_counts(channel, roll_call_queue_of(queue_.name));
     } catch (const error& fault) {
         context_.over.make_room(fault);

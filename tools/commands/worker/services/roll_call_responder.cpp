@@ -190,7 +190,7 @@ asio::awaitable<void> roll_call_responder::answer(delivery question) {
 
 asio::awaitable<void> roll_call_responder::send_answers() {
     try {
-        const side_channel on = co_await context_.over.open_side_channel(request_risk::alarm);
+        const side_channel channel = co_await context_.over.open_side_channel(request_risk::alarm);
         const broker_version version = co_await context_.counter.version();
         table headers;
         if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
@@ -201,11 +201,11 @@ asio::awaitable<void> roll_call_responder::send_answers() {
             report.cancel = unanswered_.front().cancel;
             std::string body;
             append_json(body, to_json(report));
-            const spec::basic::properties asked = unanswered_.front().message.properties();
+            const spec::basic::properties request = unanswered_.front().message.properties();
             const spec::basic::properties properties{.content_type = "application/json",
                                                      .headers = headers.view(),
-                                                     .correlation_id = asked.correlation_id};
-            co_await on.publish(asked.reply_to.value_or(""), properties, body);
+                                                     .correlation_id = request.correlation_id};
+            co_await channel.publish(request.reply_to.value_or(""), properties, body);
         }
     } catch (const error& fault) {
         unanswered_.clear();
@@ -220,8 +220,8 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
     const std::string name = address_;
     const spec::queue::delete_ request{.queue = name, .if_unused = true};
     try {
-        const side_channel on = co_await context_.over.open_side_channel();
-        co_await on.request(request);
+        const side_channel channel = co_await context_.over.open_side_channel();
+        co_await channel.request(request);
     } catch (const error& fault) {
         context_.log.detail(fmt::format("'{}' stays: {}", name, fault.what()));
     }

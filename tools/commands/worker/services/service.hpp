@@ -26,9 +26,9 @@ class service {
 
     bool is_stopped() const { return is_stopped_; }
     /// For run() alone. Ends early at wake(), a reconnect or the stop.
-    asio::awaitable<void> sleep_until(clock::time_point when) {
+    asio::awaitable<void> sleep_until(clock::time_point deadline) {
         if (!is_stopped_)
-            co_await timer_.wait_until(when);
+            co_await timer_.wait_until(deadline);
     }
     asio::awaitable<void> sleep_for(clock::duration time) {
         return sleep_until(clock::now() + time);

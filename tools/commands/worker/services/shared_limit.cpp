@@ -122,9 +122,9 @@ void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
 
 asio::awaitable<void> shared_limit::keep_records() {
     while (!is_stopped()) {
-        const clock::time_point until = pool_.unrecorded_until(clock::now());
-        if (until != scheduling::never) {
-            const bool is_recorded = co_await record_start(until);
+        const clock::time_point expires_at = pool_.unrecorded_until(clock::now());
+        if (expires_at != scheduling::never) {
+            const bool is_recorded = co_await record_start(expires_at);
             if (!is_recorded && !is_stopped())
                 co_await record_pause_.wait_for(record_retry_pause);
         } else if (clock::now() >= pool_.occupied_until()) {
@@ -137,17 +137,17 @@ asio::awaitable<void> shared_limit::keep_records() {
     }
 }
 
-asio::awaitable<bool> shared_limit::record_start(clock::time_point until) {
+asio::awaitable<bool> shared_limit::record_start(clock::time_point expires_at) {
     std::string obstacle;
     try {
-        const auto left = std::max<clock::duration>(until - clock::now(), {});
+        const auto left = std::max<clock::duration>(expires_at - clock::now(), {});
         const std::string expiration =
             std::to_string(std::chrono::ceil<std::chrono::milliseconds>(left).count());
         const publish_outcome outcome = co_await client_.publish_record(expiration);
         if (outcome.confirmed())
             co_await client_.renew_records();
         if (outcome.confirmed() && !is_stopped()) {
-            pool_.on_recorded(until);
+            pool_.on_recorded(expires_at);
             recorded_.now();
             context_.intake.call(&scheduling::scheduler::on_deadline);
             co_return true;
@@ -166,10 +166,10 @@ asio::awaitable<bool> shared_limit::record_start(clock::time_point until) {
 }
 
 /// AMQP does not show policies, so only a record that goes early reveals a message-ttl.
-asio::awaitable<void> shared_limit::check_record(clock::time_point until) {
+asio::awaitable<void> shared_limit::check_record(clock::time_point expires_at) {
     try {
         const std::uint64_t count = co_await client_.count_starts();
-        if (count > 0 || is_stopped() || clock::now() + record_check_interval >= until)
+        if (count > 0 || is_stopped() || clock::now() + record_check_interval >= expires_at)
             co_return;
     } catch (const error&) { // run() gets it too, on the same channel
         co_return;
@@ -178,7 +178,7 @@ asio::awaitable<void> shared_limit::check_record(clock::time_point until) {
         fmt::format("the broker has dropped the record of a start early, so {} can be exceeded; "
                     "exempt '{}' from message-ttl policies",
                     setting(), plan_limit_queues(context_.options.limit_name, true).starts.name()));
-    co_await record_start(until);
+    co_await record_start(expires_at);
 }
 
 // --- the end
@@ -239,17 +239,17 @@ void shared_limit::on_failure(const error& fault) {
 }
 
 advice shared_limit::explain(const error& fault) const {
-    advice_context about = context_.queues.front().context;
+    advice_context context = context_.queues.front().context;
     if (fault.code() != reply_code::precondition_failed) // at a queue limit, prune the work queue
-        about.queue = client_.queue();
-    advice result = advise(fault, about);
+        context.queue = client_.queue();
+    advice result = advise(fault, context);
     if (!is_channel_error(fault) || fault.reason() == nullptr)
         return result;
     result.problem = printable(fault.reason()->text); // it says which of the queues
     if (fault.code() == reply_code::access_refused)
         result.remedy = fmt::format("the user needs the configure and read permissions on the "
                                     "queues whose names start with '{}'",
-                                    about.queue);
+                                    context.queue);
     else if (fault.code() == reply_code::not_found)
         result.remedy = "remove --must-exist, or create the queues that taskwire topology lists";
     else if (kind_of(fault) == refusal_kind::different_queue)

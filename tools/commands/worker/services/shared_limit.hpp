@@ -49,8 +49,8 @@ class shared_limit : public service {
     bool has_unrecorded_start() const {
         return pool_.unrecorded_until(clock::now()) != scheduling::never;
     }
-    asio::awaitable<bool> record_start(clock::time_point until);
-    asio::awaitable<void> check_record(clock::time_point until);
+    asio::awaitable<bool> record_start(clock::time_point expires_at);
+    asio::awaitable<void> check_record(clock::time_point expires_at);
     void fail_if_forbidden(const publish_outcome& outcome);
 
     const service_context& context_;

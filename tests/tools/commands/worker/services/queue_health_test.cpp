@@ -9,23 +9,24 @@ using namespace std::chrono_literals;
 TEST_CASE("a queue is judged by what lasts") {
     queue_health queue(10s);
     const queue_health::clock::time_point begin{1h};
-    const auto after = [&](queue_counts counts, queue_use first, queue_use then) {
+    const auto problem_after = [&](queue_counts counts, queue_use first, queue_use second) {
         queue.on_counts(counts, first, begin);
         CHECK(queue.problem(begin + 2s).empty());
-        queue.on_counts(counts, then, begin + 10s);
+        queue.on_counts(counts, second, begin + 10s);
         return queue.problem(begin + 10s);
     };
     SUBCASE("the broker has dropped the consumer") {
-        CHECK(after({0, 0}, {true}, {true}) == "reports no consumers");
+        CHECK(problem_after({0, 0}, {true}, {true}) == "reports no consumers");
     }
     SUBCASE("the worker rests") {
-        CHECK(after({5, 0}, {}, {}).empty());
+        CHECK(problem_after({5, 0}, {}, {}).empty());
     }
     SUBCASE("a slot is idle") {
-        CHECK(after({5, 1}, {true, true}, {true, true}).starts_with("has had tasks ready for 10s"));
+        CHECK(problem_after({5, 1}, {true, true}, {true, true})
+                  .starts_with("has had tasks ready for 10s"));
     }
     SUBCASE("a slot is idle between tasks") {
-        CHECK(after({5, 1}, {true, true}, {true, true, 9}).empty());
+        CHECK(problem_after({5, 1}, {true, true}, {true, true, 9}).empty());
     }
     SUBCASE("it is away, or the user may not ask") {
         queue.on_asked(begin);
