@@ -282,10 +282,11 @@ input_task input_loop::parse_record(const record& source) {
     return task;
 }
 
-bad_record input_loop::make_refusal(const tracked_task& task, std::error_code why) const {
-    return {.problem = fmt::format("{}: {}", label_of(task, options_.input),
-                                   why == std::errc::file_too_large ? "it is larger than --max-size"
-                                                                    : why.message()),
+bad_record input_loop::make_refusal(const tracked_task& task, std::error_code fault) const {
+    return {.problem =
+                fmt::format("{}: {}", label_of(task, options_.input),
+                            fault == std::errc::file_too_large ? "it is larger than --max-size"
+                                                               : fault.message()),
             .is_malformed = false};
 }
 

@@ -94,7 +94,7 @@ class input_loop {
     std::string choose_remedy(const input_fault& fault) const;
     input_task load_listed_task(std::uint64_t number, std::string& body) const;
     input_task parse_record(const record& source);
-    bad_record make_refusal(const tracked_task& task, std::error_code why) const;
+    bad_record make_refusal(const tracked_task& task, std::error_code fault) const;
 
     asio::any_io_executor executor_;
     const producer_options& options_;

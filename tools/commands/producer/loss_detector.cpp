@@ -32,8 +32,8 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
     completion_.add({queue});
     if (!completion_.is_empty()) {
         reset();
-        std::string why = stats::why_uncertain(queue);
-        return {why.empty() ? kind::pending : kind::unknown, std::move(why)};
+        std::string reason = stats::why_uncertain(queue);
+        return {reason.empty() ? kind::pending : kind::unknown, std::move(reason)};
     }
     const bool may_be_leased = has_seen_other_consumer_ && !queue.is_complete();
     const bool are_unanswered = !may_be_leased && unanswered_count_ >= awaited;

@@ -118,7 +118,7 @@ void producer::publish(input_task& task) {
 }
 
 void producer::on_outcome(std::uint64_t number, const publish_outcome& outcome,
-                          doubtful_tasks::attempt which) {
+                          doubtful_tasks::attempt attempt) {
     const tracked_task* const task = ledger_.find_outstanding(number);
     if (task == nullptr)
         return; // it was abandoned
@@ -128,8 +128,8 @@ void producer::on_outcome(std::uint64_t number, const publish_outcome& outcome,
     using kind = publish_outcome::kind;
     if ((outcome.what() == kind::returned || outcome.what() == kind::nacked) &&
         !options_.exchange && task->routing_key.empty())
-        return doubtful_.add(client_, {number, outcome, which});
-    if (outcome.confirmed() && which != doubtful_tasks::attempt::first)
+        return doubtful_.add(client_, {number, outcome, attempt});
+    if (outcome.confirmed() && attempt != doubtful_tasks::attempt::first)
         watch_.on_queue_back();
     settle(number, explain(*task, outcome));
 }
@@ -180,8 +180,8 @@ task_outcome producer::explain(const tracked_task& task, const publish_outcome& 
         return task_outcome::unknown;
     }
     if (outcome.what() == kind::refused && refused_size(outcome.text())) {
-        const advice what = advise(outcome.code(), outcome.text(), context_);
-        report_.on_unconfirmed(task, what.problem, what.remedy);
+        const advice explanation = advise(outcome.code(), outcome.text(), context_);
+        report_.on_unconfirmed(task, explanation.problem, explanation.remedy);
         return task_outcome::refused;
     }
     if (is_message_refused(outcome) || outcome.code() == errc::window_full) {

@@ -36,7 +36,7 @@ class reply_consumer {
     };
 
     reply_consumer(const strand& executor, const producer_options& options, connection_pool& pool,
-                   reporter& log, handlers report);
+                   reporter& log, handlers callbacks);
 
     /// False until a reply queue is available for the next task.
     bool prepare() const { return queues_->prepare(); }
@@ -70,24 +70,24 @@ class reply_consumer {
   private:
     using reply_queues = taskwire::detail::reply_queues;
 
-    void on_attempt(const reply_queues::address& queue, const failure& what);
-    void on_lost(const reply_queues::address& queue, const failure& why);
-    void give_up(const advice& why);
+    void on_attempt(const reply_queues::address& queue, const failure& outcome);
+    void on_lost(const reply_queues::address& queue, const failure& cause);
+    void give_up(const advice& cause);
 
     const producer_options& options_;
     connection_pool& pool_;
     reporter& log_;
-    handlers report_;
+    handlers handlers_;
     advice_context context_;
     connection_watch watch_;
-    client_options how_;
+    client_options client_options_;
     client client_;
     std::shared_ptr<reply_queues> queues_;
     std::string latest_queue_;
     std::set<std::string> names_;
     wake_up changed_;
     std::map<std::string, time_point> unavailable_since_; // by queue
-    std::string away_answer_; // the broker's last one, which may name the node
+    std::string unavailable_answer_; // the broker's last one, which may name the node
     std::uint64_t latest_task_ = 0;
     std::uint64_t last_task_before_loss_ = 0; // of the connection
     std::optional<advice> obstacle_;

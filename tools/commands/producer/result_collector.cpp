@@ -51,15 +51,15 @@ std::string describe_cancel(const producer_options& options,
 
 result_collector::result_collector(const strand& executor, const producer_options& options,
                                    connection_pool& pool, reporter& log, task_ledger& ledger,
-                                   handlers report)
+                                   handlers callbacks)
     : strand_(executor),
       options_(options),
       log_(log),
-      report_(std::move(report)),
+      handlers_(std::move(callbacks)),
       replies_(executor, options, pool, log,
                {[this](const delivery& reply) { on_reply(reply); },
-                [this](const advice& why) { give_up(why.problem, why.remedy); }, report_.on_change,
-                std::bind_front(&task_ledger::is_awaited_up_to, &ledger)}),
+                [this](const advice& cause) { give_up(cause.problem, cause.remedy); },
+                handlers_.on_change, std::bind_front(&task_ledger::is_awaited_up_to, &ledger)}),
       ledger_(ledger),
       out_(executor, STDOUT_FILENO),
       timeout_(executor),
@@ -70,10 +70,10 @@ result_collector::result_collector(const strand& executor, const producer_option
         last_read_at_ = clock::now();
         print();
     });
-    out_.on_failure([this](std::error_code why) {
+    out_.on_failure([this](std::error_code cause) {
         ledger_.abandon_results();
-        give_up(why == std::errc::broken_pipe ? "the reader of stdout has gone away"
-                                              : "cannot write to stdout: " + why.message());
+        give_up(cause == std::errc::broken_pipe ? "the reader of stdout has gone away"
+                                                : "cannot write to stdout: " + cause.message());
     });
     if (log.line().enabled() && ::isatty(STDOUT_FILENO) == 1)
         log.line().share_terminal_with(out_);
@@ -153,7 +153,7 @@ void result_collector::print() {
         settle_printed();
     }
     if (ledger_.is_settled())
-        report_.on_change();
+        handlers_.on_change();
 }
 
 void result_collector::settle_printed() {
@@ -166,7 +166,7 @@ void result_collector::give_up(const std::string& problem, const std::string& re
     if (is_waiting_)
         log_.error(problem, remedy);
     stop_waiting();
-    report_.on_given_up();
+    handlers_.on_given_up();
 }
 
 void result_collector::stop_waiting() {
@@ -175,7 +175,7 @@ void result_collector::stop_waiting() {
     silence_.stop();
     ledger_.stop_waiting();
     print();
-    report_.on_change();
+    handlers_.on_change();
 }
 
 void result_collector::stop() {

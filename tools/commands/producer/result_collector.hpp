@@ -32,7 +32,7 @@ class result_collector {
     };
 
     result_collector(const strand& executor, const producer_options& options, connection_pool& pool,
-                     reporter& log, task_ledger& ledger, handlers report);
+                     reporter& log, task_ledger& ledger, handlers callbacks);
 
     reply_consumer& replies() { return replies_; }
     const reply_consumer& replies() const { return replies_; }
@@ -73,7 +73,7 @@ class result_collector {
     strand strand_;
     const producer_options& options_;
     reporter& log_;
-    handlers report_;
+    handlers handlers_;
     reply_consumer replies_;
     task_ledger& ledger_;
     output out_;

@@ -26,9 +26,9 @@ void run_report::on_started(std::optional<std::uint64_t> total) {
     total_ = total;
 }
 
-void run_report::on_refused(const bad_record& why) {
-    end_.has_bad_lines = end_.has_bad_lines || why.is_malformed;
-    print_task_error(why.problem, why.remedy);
+void run_report::on_refused(const bad_record& cause) {
+    end_.has_bad_lines = end_.has_bad_lines || cause.is_malformed;
+    print_task_error(cause.problem, cause.remedy);
 }
 
 void run_report::on_returned(const tracked_task& task, std::string_view broker_text) {
@@ -44,9 +44,9 @@ void run_report::on_returned(const tracked_task& task, std::string_view broker_t
                                    broker_text));
 }
 
-void run_report::on_unconfirmed(const tracked_task& task, std::string_view why,
+void run_report::on_unconfirmed(const tracked_task& task, std::string_view cause,
                                 std::string_view remedy) {
-    print_task_error(fmt::format("{}: {}", label_of(task, options_.input), why), remedy);
+    print_task_error(fmt::format("{}: {}", label_of(task, options_.input), cause), remedy);
 }
 
 void run_report::print_task_error(std::string_view problem, std::string_view remedy) {
@@ -57,23 +57,23 @@ void run_report::print_task_error(std::string_view problem, std::string_view rem
         log_.error("… more tasks were not confirmed; -v lists them all");
 }
 
-void run_report::fail(const advice& why) {
-    end_.fault = why.code;
-    log_.error(why.problem, why.remedy);
+void run_report::fail(const advice& cause) {
+    end_.fault = cause.code;
+    log_.error(cause.problem, cause.remedy);
 }
 
-void run_report::on_interrupted(advice why, bool is_fatal) {
-    why.problem += fmt::format("; {} unconfirmed", count_of(ledger_.outstanding()));
+void run_report::on_interrupted(advice cause, bool is_fatal) {
+    cause.problem += fmt::format("; {} unconfirmed", count_of(ledger_.outstanding()));
     if (is_fatal)
-        fail(why);
+        fail(cause);
     else
-        log_.error(why.problem, run_again);
+        log_.error(cause.problem, run_again);
 }
 
-void run_report::on_output_failure(std::string_view output, std::string_view why,
+void run_report::on_output_failure(std::string_view output, std::string_view cause,
                                    std::string_view remedy) {
     end_.output_failed = true;
-    log_.error(fmt::format("cannot write to {}: {}", output, why), remedy);
+    log_.error(fmt::format("cannot write to {}: {}", output, cause), remedy);
 }
 
 void run_report::on_lost_rejects(std::uint64_t count) {

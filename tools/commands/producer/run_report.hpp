@@ -30,16 +30,16 @@ class run_report {
     void on_repeated() { ++repeated_count_; }
 
     // Errors of single tasks. Without -v, only the first ten are printed.
-    void on_refused(const bad_record& why);
+    void on_refused(const bad_record& cause);
     void on_returned(const tracked_task& task, std::string_view broker_text);
-    void on_unconfirmed(const tracked_task& task, std::string_view why,
+    void on_unconfirmed(const tracked_task& task, std::string_view cause,
                         std::string_view remedy = {});
 
     /// An error that decides the exit status.
-    void fail(const advice& why);
+    void fail(const advice& cause);
     /// Publishing cannot go on. Unless `is_fatal`, the remedy is another run.
-    void on_interrupted(advice why, bool is_fatal);
-    void on_output_failure(std::string_view output, std::string_view why,
+    void on_interrupted(advice cause, bool is_fatal);
+    void on_output_failure(std::string_view output, std::string_view cause,
                            std::string_view remedy = {});
     void on_lost_rejects(std::uint64_t count);
     void on_first_signal();

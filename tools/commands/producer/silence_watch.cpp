@@ -55,7 +55,7 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
                              connection_pool& pool, reporter& log, const task_ledger& ledger,
                              reply_consumer& replies, loss_handler on_missing)
     : options_(options),
-      to_(pool.broker()),
+      broker_(pool.broker()),
       log_(log),
       ledger_(ledger),
       replies_(replies),
@@ -67,7 +67,7 @@ silence_watch::silence_watch(const strand& executor, const producer_options& opt
 asio::awaitable<void> silence_watch::read_baseline() {
     const std::string name = failed_queue_of(options_.queue);
     constexpr std::size_t refusal_size_max = 160; // without the names
-    if (options_.exchange || refusal_may_overflow(name, to_, refusal_size_max))
+    if (options_.exchange || refusal_may_overflow(name, broker_, refusal_size_max))
         co_return;
     try {
         const auto length = co_await count_ready(replies_.connection(), name);
@@ -127,11 +127,11 @@ asio::awaitable<void> silence_watch::check() {
             found = co_await sample();
     } catch (const management::api_error& fault) {
         detector_.reset();
-        const advice& why = fault.reason();
-        found.reason = why.problem + (why.remedy.empty() ? "" : "; " + why.remedy);
+        const advice& cause = fault.reason();
+        found.reason = cause.problem + (cause.remedy.empty() ? "" : "; " + cause.remedy);
     } catch (const error& fault) {
         detector_.reset();
-        found.reason = advise(fault, make_advice_context({}, to_, options_.queue)).problem;
+        found.reason = advise(fault, make_advice_context({}, broker_, options_.queue)).problem;
     }
     const bool was_blocked = reader_.was_blocked();
     co_await reader_.rest();
@@ -164,14 +164,14 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
     const bool has_backlog = counts && counts->ready > 0;
     // A backlog needs one roll call to explain it, and another when consumers come or go.
     if (!has_backlog || counts->consumers != consumers_) {
-        const stats::rigor how = detector_.next_rigor();
+        const stats::rigor effort = detector_.next_rigor();
         const std::vector<std::string> names{options_.queue};
-        const std::vector<stats::queue_status> found = co_await reader_.read(names, how);
+        const std::vector<stats::queue_status> found = co_await reader_.read(names, effort);
         consumers_ = found.front().consumers;
         explain_silence(found.front());
         for (const worker_report& each : found.front().workers)
             detector_.count_unanswered(each, replies_.latest_queue());
-        if (how == stats::rigor::exhaustive) {
+        if (effort == stats::rigor::exhaustive) {
             const bool is_drained = co_await replies_.is_drained();
             if (!is_drained)
                 detector_.reset();
@@ -189,8 +189,8 @@ asio::awaitable<silence_watch::verdict> silence_watch::sample() {
 }
 
 void silence_watch::explain_silence(const stats::queue_status& queue) {
-    if (const std::string why = stats::why_stalled(queue); !why.empty())
-        log_.warning_once(why + (queue.is_paused == true ? "" : " with --reply"));
+    if (const std::string cause = stats::why_stalled(queue); !cause.empty())
+        log_.warning_once(cause + (queue.is_paused == true ? "" : " with --reply"));
     for (const worker_report& each : queue.workers)
         if (each.replies == false)
             log_.warning_once("--reply",

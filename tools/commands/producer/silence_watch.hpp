@@ -44,7 +44,7 @@ class silence_watch {
     bool drop_foreign_tasks(stats::queue_status& queue) const;
 
     const producer_options& options_;
-    const connect_options& to_;
+    const connect_options& broker_;
     reporter& log_;
     const task_ledger& ledger_;
     reply_consumer& replies_;

@@ -33,7 +33,7 @@ std::size_t size_at(std::string_view bytes) {
 } // namespace
 
 spool::position spool::append(std::initializer_list<std::string_view> parts) {
-    const position at = end();
+    const position offset = end();
     std::size_t size = 0;
     for (const std::string_view each : parts)
         size += prefix_size + each.size();
@@ -44,11 +44,12 @@ spool::position spool::append(std::initializer_list<std::string_view> parts) {
     }
     if (memory_.size() > memory_max_ && !fault_)
         spill();
-    return at;
+    return offset;
 }
 
-std::vector<std::string> spool::read(position at) const {
-    const std::string entry = read_bytes(at + prefix_size, size_at(read_bytes(at, prefix_size)));
+std::vector<std::string> spool::read(position offset) const {
+    const std::string entry =
+        read_bytes(offset + prefix_size, size_at(read_bytes(offset, prefix_size)));
     std::vector<std::string> parts;
     for (std::string_view rest = entry; !rest.empty();) {
         parts.emplace_back(rest.substr(prefix_size, size_at(rest)));
@@ -57,11 +58,11 @@ std::vector<std::string> spool::read(position at) const {
     return parts;
 }
 
-std::string spool::read_bytes(position at, std::size_t size) const {
-    if (at >= memory_at_)
-        return memory_.substr(at - memory_at_, size);
+std::string spool::read_bytes(position offset, std::size_t size) const {
+    if (offset >= memory_at_)
+        return memory_.substr(offset - memory_at_, size);
     std::string bytes(size, '\0');
-    const ssize_t got = ::pread(file_.get(), bytes.data(), size, static_cast<off_t>(at));
+    const ssize_t got = ::pread(file_.get(), bytes.data(), size, static_cast<off_t>(offset));
     if (got != static_cast<ssize_t>(size))
         throw std::system_error(got < 0 ? errno : EIO, std::generic_category(),
                                 "cannot read the temporary file of --wait");

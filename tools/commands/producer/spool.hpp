@@ -23,7 +23,7 @@ class spool {
 
     position append(std::initializer_list<std::string_view> parts);
     /// *Errors*: throws std::system_error.
-    std::vector<std::string> read(position at) const;
+    std::vector<std::string> read(position offset) const;
     /// Entries before this one are not read any more.
     void release(position first_needed);
 
@@ -31,7 +31,7 @@ class spool {
     std::error_code fault() const { return fault_; }
 
   private:
-    std::string read_bytes(position at, std::size_t size) const;
+    std::string read_bytes(position offset, std::size_t size) const;
     void spill();
 
     std::size_t memory_max_;

@@ -37,15 +37,15 @@ tracked_task task_ledger::task(std::uint64_t number) const {
 }
 
 bool task_ledger::any_awaited(const std::function<bool(const tracked_task&)>& matches) const {
-    for (std::size_t at = 0; at < entries_.size(); ++at)
-        if (entries_[at].state == stage::awaited && matches(task(first_number_ + at)))
+    for (std::size_t index = 0; index < entries_.size(); ++index)
+        if (entries_[index].state == stage::awaited && matches(task(first_number_ + index)))
             return true;
     return false;
 }
 
 bool task_ledger::is_awaited_up_to(std::uint64_t number) const {
-    for (std::size_t at = 0; at < entries_.size() && first_number_ + at <= number; ++at)
-        if (entries_[at].state == stage::awaited)
+    for (std::size_t index = 0; index < entries_.size() && first_number_ + index <= number; ++index)
+        if (entries_[index].state == stage::awaited)
             return true;
     return false;
 }

@@ -16,8 +16,9 @@ namespace {
 
 /// True if what stands behind a value may belong to it. Comments mostly have a blank after their
 /// `#`.
-bool may_belong_to_value(std::string_view comment, const option& of) {
-    return comment.size() > 1 && (is_free_text(of) || (comment[1] != ' ' && comment[1] != '\t'));
+bool may_belong_to_value(std::string_view comment, const option& known_option) {
+    return comment.size() > 1 &&
+           (is_free_text(known_option) || (comment[1] != ' ' && comment[1] != '\t'));
 }
 
 std::string hint_for(const command_table& table, const std::string& name) {

@@ -74,8 +74,8 @@ task_selection make_selection(const selection_options& options) {
 
 void report_missing_ids(reporter& log, std::string_view tasks, const std::vector<std::string>& ids,
                         bool has_filters) {
-    for (std::size_t at = 0; at < std::min(ids.size(), reported_id_count_max); ++at)
-        log.error(fmt::format("no {} has the id '{}'{}", tasks, ids[at],
+    for (std::size_t index = 0; index < std::min(ids.size(), reported_id_count_max); ++index)
+        log.error(fmt::format("no {} has the id '{}'{}", tasks, ids[index],
                               has_filters ? " and matches the filters" : ""));
     if (ids.size() > reported_id_count_max)
         log.error(fmt::format("{} ids in all were not found", grouped(ids.size())));

@@ -39,14 +39,15 @@ std::vector<std::string> align_rows(const std::vector<text_row>& rows,
                                     std::string_view alignments) {
     std::vector<std::size_t> widths(alignments.size());
     for (const text_row& row : rows)
-        for (std::size_t at = 0; at < widths.size(); ++at)
-            widths[at] = std::max(widths[at], width_of(row[at]));
+        for (std::size_t column = 0; column < widths.size(); ++column)
+            widths[column] = std::max(widths[column], width_of(row[column]));
     std::vector<std::string> lines;
     for (const text_row& row : rows) {
         std::string& line = lines.emplace_back();
-        for (std::size_t at = 0; at < widths.size(); ++at)
-            line += alignments[at] == '<' ? fmt::format("{:<{}}  ", row[at], widths[at])
-                                          : fmt::format("{:>{}}  ", row[at], widths[at]);
+        for (std::size_t column = 0; column < widths.size(); ++column)
+            line += alignments[column] == '<'
+                        ? fmt::format("{:<{}}  ", row[column], widths[column])
+                        : fmt::format("{:>{}}  ", row[column], widths[column]);
         line.erase(line.find_last_not_of(' ') + 1);
     }
     return lines;

@@ -10,8 +10,9 @@ constexpr std::size_t sample_size = 4096; // of a text whose encoding is in ques
 /// `low` is the offset of the low byte within a code unit.
 bool is_utf16(std::string_view text, std::size_t low) {
     const auto is_latin1 = [text, low](std::size_t unit) {
-        const std::size_t at = 2 * unit;
-        return at + 2 <= text.size() && text[at + low] != '\0' && text[at + 1 - low] == '\0';
+        const std::size_t offset = 2 * unit;
+        return offset + 2 <= text.size() && text[offset + low] != '\0' &&
+               text[offset + 1 - low] == '\0';
     };
     const auto is_line_end = [&](std::size_t unit) {
         return is_latin1(unit) &&
@@ -19,8 +20,8 @@ bool is_utf16(std::string_view text, std::size_t low) {
     };
     // Either byte can also be half of another character, as in U+4E0A and U+4E00.
     const auto is_in_line_end = [&](char byte) {
-        const std::size_t at = text.find(byte);
-        return at != std::string_view::npos && is_line_end(at / 2);
+        const std::size_t offset = text.find(byte);
+        return offset != std::string_view::npos && is_line_end(offset / 2);
     };
     return (is_latin1(0) && is_latin1(1)) || is_in_line_end('\n') || is_in_line_end('\0');
 }

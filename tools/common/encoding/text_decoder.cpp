@@ -42,23 +42,23 @@ std::string_view text_decoder::decode(std::string_view bytes, bool is_last) {
 
 void text_decoder::decode_utf16(bool is_last) {
     const std::size_t low = from_ == text_encoding::utf16_little_endian ? 0 : 1;
-    const auto unit_at = [this, low](std::size_t at) -> char32_t {
-        return (256U * static_cast<unsigned char>(undecoded_[at + 1 - low])) +
-               static_cast<unsigned char>(undecoded_[at + low]);
+    const auto unit_at = [this, low](std::size_t offset) -> char32_t {
+        return (256U * static_cast<unsigned char>(undecoded_[offset + 1 - low])) +
+               static_cast<unsigned char>(undecoded_[offset + low]);
     };
-    std::size_t at = 0;
-    for (; at + 2 <= undecoded_.size(); at += 2) {
-        const char32_t unit = unit_at(at);
-        if (is_high_surrogate(unit) && at + 4 > undecoded_.size())
+    std::size_t offset = 0;
+    for (; offset + 2 <= undecoded_.size(); offset += 2) {
+        const char32_t unit = unit_at(offset);
+        if (is_high_surrogate(unit) && offset + 4 > undecoded_.size())
             break;
-        if (is_high_surrogate(unit) && is_low_surrogate(unit_at(at + 2))) {
-            at += 2;
-            append(0x10000 + ((unit - 0xd800) << 10U) + (unit_at(at) - 0xdc00));
+        if (is_high_surrogate(unit) && is_low_surrogate(unit_at(offset + 2))) {
+            offset += 2;
+            append(0x10000 + ((unit - 0xd800) << 10U) + (unit_at(offset) - 0xdc00));
         } else {
             append(unit); // a lone surrogate gives invalid UTF-8
         }
     }
-    undecoded_.erase(0, at);
+    undecoded_.erase(0, offset);
     if (is_last && !undecoded_.empty())
         text_ += invalid_utf8;
 }

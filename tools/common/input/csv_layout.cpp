@@ -166,8 +166,8 @@ class layout_finder {
             return &each != &*best && (is_close || score(each) == score(*best));
         });
         if (rival != samples.end()) {
-            const auto name = [](const csv_sample& of) {
-                return quoted_name(std::string(1, of.separator.value_or(' ')));
+            const auto name = [](const csv_sample& candidate) {
+                return quoted_name(std::string(1, candidate.separator.value_or(' ')));
             };
             fail(fmt::format("line {}: the separator could be {} or {}", best->rows.front().line,
                              name(*best), name(*rival)),

@@ -108,7 +108,7 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
                         options_.columns.empty() ? "" : ", and --columns in the new order"));
         return;
     }
-    const std::size_t at = std::exchange(taken_, taken_ + row.size);
+    const std::size_t offset = std::exchange(taken_, taken_ + row.size);
     const bool repeats_title =
         !titles_.empty() && !row.is_empty() && std::ranges::count(titles_, bare_line(source)) > 0;
     if (repeats_title && parse_separator_line(bare_line(source))) {
@@ -160,18 +160,18 @@ void csv_reader::add_row(const csv_row& row, bool spans_lines, record_batch& out
                         row.line));
     out.records.push_back({.body = body,
                            .framed = source,
-                           .at = dropped_ + at,
+                           .at = dropped_ + offset,
                            .number = ++number_,
                            .line = row.line,
                            .fault = std::move(fault)});
 }
 
 void csv_reader::add_piece(std::size_t size, std::uint64_t line, bool ends, record_batch& out) {
-    const std::size_t at = std::exchange(taken_, taken_ + size);
+    const std::size_t offset = std::exchange(taken_, taken_ + size);
     const bool begins = !std::exchange(is_in_large_row_, !ends);
     number_ += begins ? 1 : 0;
-    out.records.push_back({.framed = std::string_view(buffer_).substr(at, size),
-                           .at = dropped_ + at,
+    out.records.push_back({.framed = std::string_view(buffer_).substr(offset, size),
+                           .at = dropped_ + offset,
                            .number = number_,
                            .line = line,
                            .too_large = true,

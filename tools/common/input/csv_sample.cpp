@@ -50,8 +50,9 @@ bool is_data(std::string_view cell) {
 
 /// A URL or a mail address.
 bool is_address(std::string_view cell) {
-    const std::size_t at = cell.find('@', 1);
-    return (at != std::string_view::npos && at + 1 < cell.size() && is_letter(cell[at + 1])) ||
+    const std::size_t offset = cell.find('@', 1);
+    return (offset != std::string_view::npos && offset + 1 < cell.size() &&
+            is_letter(cell[offset + 1])) ||
            cell.starts_with("www.") || cell.find("://") != std::string_view::npos;
 }
 
@@ -145,15 +146,15 @@ csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect,
                        std::size_t row_count_max) {
     csv_sample result{dialect.separator};
     csv_scanner scanner(dialect, line);
-    for (std::size_t at = 0; result.rows.size() < row_count_max;) {
-        const csv_row* const row = scanner.scan(text.substr(at), is_last);
+    for (std::size_t offset = 0; result.rows.size() < row_count_max;) {
+        const csv_row* const row = scanner.scan(text.substr(offset), is_last);
         if (row == nullptr)
             break;
-        at += row->size;
+        offset += row->size;
         if (!row->is_empty())
-            result.rows.push_back({row->cells, row->fault, row->line, at, scanner.next_line(),
+            result.rows.push_back({row->cells, row->fault, row->line, offset, scanner.next_line(),
                                    result.ends_in_empty_row,
-                                   text.substr(at - row->size, row->size)});
+                                   text.substr(offset - row->size, row->size)});
         result.ends_in_empty_row = row->is_empty();
     }
     return result;

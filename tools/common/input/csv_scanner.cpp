@@ -17,12 +17,12 @@ constexpr std::string_view doubtful_padded_quote =
 std::optional<std::string> unquote_padded(std::string_view cell) {
     const std::size_t last = cell.find_last_not_of(' ');
     std::string value;
-    for (std::size_t at = cell.find('"') + 1; at < last; ++at) {
-        if (cell[at] == '"') {
-            if (cell[++at] != '"')
+    for (std::size_t offset = cell.find('"') + 1; offset < last; ++offset) {
+        if (cell[offset] == '"') {
+            if (cell[++offset] != '"')
                 return std::nullopt;
         }
-        value += cell[at];
+        value += cell[offset];
     }
     return value;
 }

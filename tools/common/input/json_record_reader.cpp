@@ -34,8 +34,8 @@ std::string check_json(std::string_view source) {
     try {
         const auto keeps_nothing = [](auto&&...) { return false; };
         std::ignore = nlohmann::json::parse(source, keeps_nothing);
-    } catch (const nlohmann::json::exception& why) {
-        return explain_json_error(why);
+    } catch (const nlohmann::json::exception& fault) {
+        return explain_json_error(fault);
     }
     return "not JSON";
 }
@@ -105,9 +105,9 @@ void json_record_reader::take_between_records(char next, record_batch& out) {
         end_held_record(next, out);
     if (out.fault)
         return;
-    const bool is_mark = next == utf8_mark[mark_size_];
-    mark_size_ = is_mark ? (mark_size_ + 1) % utf8_mark.size() : 0;
-    const bool is_filler = is_mark || is_json_space(next) || next == ',';
+    const bool is_in_bom = next == utf8_mark[bom_size_];
+    bom_size_ = is_in_bom ? (bom_size_ + 1) % utf8_mark.size() : 0;
+    const bool is_filler = is_in_bom || is_json_space(next) || next == ',';
     if (is_filler && (array_line_ != 0 || !finder_.is_in_document()))
         return;
     if (array_line_ == 0 && has_path_) {

@@ -52,9 +52,9 @@ answer_scanner::result answer_scanner::feed(std::string_view bytes) {
         bytes = joined_.assign(held_).append(bytes);
         held_.clear();
     }
-    if (const std::size_t at = bytes.find(marker_); at != std::string_view::npos) {
+    if (const std::size_t offset = bytes.find(marker_); offset != std::string_view::npos) {
         stage_ = stage::in_answer;
-        return read_answer(bytes.substr(0, at), bytes.substr(at + marker_.size()));
+        return read_answer(bytes.substr(0, offset), bytes.substr(offset + marker_.size()));
     }
     held_ = bytes.substr(bytes.size() - partial_match_size(bytes, marker_));
     return {bytes.substr(0, bytes.size() - held_.size())};

@@ -36,8 +36,9 @@ std::string file_behind(const std::string& descriptor_path) {
 /// The number in the line `NAME: NUMBER`, which must not be the first. 0 if there is none.
 std::uint64_t proc_field(const std::string& text, std::string_view name, int base = 10) {
     const std::string label = fmt::format("\n{}:", name);
-    const std::size_t at = text.find(label);
-    return at == std::string::npos ? 0 : std::strtoull(&text[at + label.size()], nullptr, base);
+    const std::size_t offset = text.find(label);
+    return offset == std::string::npos ? 0
+                                       : std::strtoull(&text[offset + label.size()], nullptr, base);
 }
 
 enum class thread_state { active, blocked, may_poll_pipe, reads_pipe };

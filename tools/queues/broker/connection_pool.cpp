@@ -45,19 +45,19 @@ constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
 
 } // namespace
 
-connection_pool::connection_pool(const strand& executor, connect_options to, std::string url_file,
-                                 reporter& log)
+connection_pool::connection_pool(const strand& executor, connect_options broker_options,
+                                 std::string url_file, reporter& log)
     : strand_(executor),
-      to_(std::move(to)),
+      broker_(std::move(broker_options)),
       log_(log),
-      credentials_(to_, std::move(url_file), log),
+      credentials_(broker_, std::move(url_file), log),
       credentials_timer_(executor),
       idle_timer_(executor) {}
 
 bool connection_pool::is_current(purpose use, const connection_ptr& connection) const {
-    const slot& own = slot_of(use);
-    return connection && connection == own.connection && connection->is_open() &&
-           clock::now() < own.shares_until.value_or(clock::time_point::max());
+    const slot& own_slot = slot_of(use);
+    return connection && connection == own_slot.connection && connection->is_open() &&
+           clock::now() < own_slot.shares_until.value_or(clock::time_point::max());
 }
 
 bool connection_pool::is_blocked(purpose use) const {
@@ -87,23 +87,23 @@ asio::awaitable<client> connection_pool::open_main() {
 }
 
 asio::awaitable<connection_ptr> connection_pool::connection_for(purpose use, sharing rule) {
-    slot& own = slot_of(use);
-    const async_mutex::guard alone = co_await own.connecting.lock();
+    slot& own_slot = slot_of(use);
+    const async_mutex::guard turn = co_await own_slot.connecting.lock();
     // A connection of its own could take the only place from the one that is reconnecting.
-    if (own.shares_until && own.has_met_limit && own.connection &&
-        own.connection->is_reconnecting())
+    if (own_slot.shares_until && own_slot.has_met_limit && own_slot.connection &&
+        own_slot.connection->is_reconnecting())
         throw error(failure{make_error_code(errc::connection_lost)});
-    if (!is_current(use, own.connection) || (own.shares_until && rule == sharing::never))
+    if (!is_current(use, own_slot.connection) || (own_slot.shares_until && rule == sharing::never))
         co_await connect_or_share(use, rule, nullptr);
-    own.connection->used_at = clock::now();
+    own_slot.connection->used_at = clock::now();
     watch_idle_time();
-    co_return own.connection;
+    co_return own_slot.connection;
 }
 
 /// The one place that decides what a refused connection means.
 asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rule,
                                                         const client_options* recovery) {
-    slot& own = slot_of(use);
+    slot& own_slot = slot_of(use);
     const bool retries_by_itself =
         recovery != nullptr && recovery->recovery.start_for != std::chrono::milliseconds::zero();
     wake_up pause(strand_);
@@ -111,26 +111,26 @@ asio::awaitable<void> connection_pool::connect_or_share(purpose use, sharing rul
         const auto attempt = std::make_shared<pooled_connection>();
         try {
             co_await connect(use, attempt, recovery);
-            own.connection = attempt;
-            own.shares_until.reset();
+            own_slot.connection = attempt;
+            own_slot.shares_until.reset();
             watch_credentials();
             co_return;
         } catch (const error& fault) {
             if (is_login_refused(fault) && credentials_.on_refused(attempt->login, fault) &&
                 count == 1)
                 continue;
-            own.has_met_limit = kind_of(fault) == refusal_kind::connection_limit;
+            own_slot.has_met_limit = kind_of(fault) == refusal_kind::connection_limit;
             const connection_ptr host = find_host(use);
-            if (own.is_closed || (host && rule == sharing::never))
+            if (own_slot.is_closed || (host && rule == sharing::never))
                 throw;
             if (host) {
-                own.connection = host;
-                own.shares_until = clock::now() + sharing_time;
-                if (own.on_sharing)
-                    own.on_sharing(fault);
+                own_slot.connection = host;
+                own_slot.shares_until = clock::now() + sharing_time;
+                if (own_slot.on_sharing)
+                    own_slot.on_sharing(fault);
                 co_return;
             }
-            if (!own.has_met_limit || retries_by_itself || count == connect_count_max)
+            if (!own_slot.has_met_limit || retries_by_itself || count == connect_count_max)
                 throw;
         }
         co_await pause.wait_for(connect_pause);
@@ -161,33 +161,33 @@ asio::awaitable<table> connection_pool::server_properties() {
 
 asio::awaitable<void> connection_pool::connect(purpose use, connection_ptr attempt,
                                                const client_options* recovery) {
-    slot& own = slot_of(use);
+    slot& own_slot = slot_of(use);
     try {
-        auto token = asio::bind_cancellation_slot(own.abort.slot(), asio::use_awaitable);
-        if (!own.is_closed)
+        auto token = asio::bind_cancellation_slot(own_slot.abort.slot(), asio::use_awaitable);
+        if (!own_slot.is_closed)
             co_await asio::co_spawn(strand_, log_in(use, attempt, recovery), token);
     } catch (const std::system_error&) { // a cancellation need not be a taskwire::error
-        if (!own.is_closed)
+        if (!own_slot.is_closed)
             throw;
     }
-    if (own.is_closed)
+    if (own_slot.is_closed)
         throw error(failure{make_error_code(errc::cancelled)});
     credentials_.on_accepted(attempt->login);
 }
 
 asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attempt,
                                               const client_options* recovery) {
-    const connect_options to = options_for(use, attempt);
+    const connect_options broker_options = options_for(use, attempt);
     if (recovery == nullptr) {
-        attempt->plain = co_await connection::connect(strand_, to);
+        attempt->plain = co_await connection::connect(strand_, broker_options);
         co_return;
     }
     client_options options = *recovery;
-    options.connect = to;
+    options.connect = broker_options;
     options.on_event = [this, weak = std::weak_ptr(attempt),
                         report = recovery->on_event](const any_client_event& event) {
-        if (const connection_ptr own = weak.lock())
-            on_event(*own, event);
+        if (const connection_ptr pooled = weak.lock())
+            on_event(*pooled, event);
         if (report)
             report(event);
         if (const auto* lost = std::get_if<client_event::lost>(&event))
@@ -197,7 +197,7 @@ asio::awaitable<void> connection_pool::log_in(purpose use, connection_ptr attemp
 }
 
 connect_options connection_pool::options_for(purpose use, const connection_ptr& connection) {
-    connect_options result = to_;
+    connect_options result = broker_;
     result.protocol.connection_name += name_suffixes.at(static_cast<std::size_t>(use));
     if (use != purpose::main) {
         result.protocol.request_timeout = use == purpose::probe ? probe_time_max : answer_time_max;
@@ -209,17 +209,17 @@ connect_options connection_pool::options_for(purpose use, const connection_ptr& 
     const std::weak_ptr weak = connection;
     result.credentials_provider = [this, weak](proto::credentials& login) {
         login = credentials_.for_login();
-        if (const connection_ptr own = weak.lock())
-            own->login = login;
+        if (const connection_ptr pooled = weak.lock())
+            pooled->login = login;
         return std::error_code{};
     };
     result.on_blocked = [this, weak](bool is_blocked, std::string_view reason) {
-        const connection_ptr own = weak.lock();
-        if (!own)
+        const connection_ptr pooled = weak.lock();
+        if (!pooled)
             return;
-        own->is_blocked = is_blocked;
+        pooled->is_blocked = is_blocked;
         for (const slot& each : slots_)
-            if (each.connection == own && each.on_blocked)
+            if (each.connection == pooled && each.on_blocked)
                 each.on_blocked(is_blocked, reason);
     };
     return result;
@@ -310,10 +310,10 @@ void connection_pool::watch_idle_time() {
 
 /// Returns null unless the purpose has a connection of its own.
 connection_ptr connection_pool::take(purpose use) {
-    slot& own = slot_of(use);
-    if (own.shares_until || !own.connection)
+    slot& own_slot = slot_of(use);
+    if (own_slot.shares_until || !own_slot.connection)
         return nullptr;
-    connection_ptr taken = own.connection;
+    connection_ptr taken = own_slot.connection;
     taken->is_lost = true;
     for (slot& each : slots_)
         if (each.connection == taken)
@@ -323,21 +323,21 @@ connection_ptr connection_pool::take(purpose use) {
 
 asio::awaitable<void> connection_pool::disconnect(purpose use) {
     std::error_code ended; // an error means that it is closed already
-    const connection_ptr own = take(use);
-    if (own && own->plain)
-        co_await own->plain.close(asio::redirect_error(asio::use_awaitable, ended));
-    else if (own)
-        co_await own->recovering.close(asio::redirect_error(asio::use_awaitable, ended));
+    const connection_ptr taken = take(use);
+    if (taken && taken->plain)
+        co_await taken->plain.close(asio::redirect_error(asio::use_awaitable, ended));
+    else if (taken)
+        co_await taken->recovering.close(asio::redirect_error(asio::use_awaitable, ended));
 }
 
 void connection_pool::close(purpose use) {
-    slot& own = slot_of(use);
-    if (std::exchange(own.is_closed, true))
+    slot& own_slot = slot_of(use);
+    if (std::exchange(own_slot.is_closed, true))
         return;
-    own.abort.emit(asio::cancellation_type::terminal);
-    if (const connection_ptr open = take(use))
-        open->close();
-    own.connection = nullptr;
+    own_slot.abort.emit(asio::cancellation_type::terminal);
+    if (const connection_ptr taken = take(use))
+        taken->close();
+    own_slot.connection = nullptr;
 }
 
 void connection_pool::close() {
@@ -351,13 +351,13 @@ void connection_pool::close() {
 
 asio::awaitable<pooled_channel> connection_pool::open_channel(purpose use, sharing rule) {
     for (bool may_be_lost = is_current(use, slot_of(use).connection);; may_be_lost = false) {
-        const connection_ptr on = co_await connection_for(use, rule);
+        const connection_ptr connection = co_await connection_for(use, rule);
         try {
-            const channel opened = co_await on->open_channel();
-            co_return pooled_channel{opened, on};
+            const channel opened = co_await connection->open_channel();
+            co_return pooled_channel{opened, connection};
         } catch (const error& fault) {
-            on->on_open_failed(fault);
-            if (!may_be_lost || on->is_open() || is_channel_limit(fault))
+            connection->on_open_failed(fault);
+            if (!may_be_lost || connection->is_open() || is_channel_limit(fault))
                 throw;
         }
     }

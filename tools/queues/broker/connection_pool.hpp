@@ -46,14 +46,14 @@ class connection_pool {
     static constexpr std::chrono::seconds answer_time_max{10};
 
     /// `url_file`: where to look for new credentials; may be "".
-    connection_pool(const strand& executor, connect_options to, std::string url_file,
+    connection_pool(const strand& executor, connect_options broker_options, std::string url_file,
                     reporter& log);
     connection_pool(const connection_pool&) = delete;
     connection_pool& operator=(const connection_pool&) = delete;
     ~connection_pool() = default;
 
     const strand& executor() const { return strand_; }
-    const connect_options& broker() const { return to_; }
+    const connect_options& broker() const { return broker_; }
     /// The "host:port" that has accepted the latest login; "" before the first.
     const std::string& latest_host() const { return latest_host_; }
     /// The latest ones that have logged in.
@@ -150,7 +150,7 @@ class connection_pool {
     asio::awaitable<void> update_secret(connection_ptr connection);
 
     strand strand_;
-    connect_options to_;
+    connect_options broker_;
     std::string latest_host_; // that has accepted a login
     reporter& log_;
     credential_store credentials_;

@@ -27,11 +27,11 @@ bool control_channel::is_open() const {
 }
 
 asio::awaitable<async_mutex::guard> control_channel::open_alone() {
-    async_mutex::guard alone = co_await turns_.lock();
+    async_mutex::guard turn = co_await turns_.lock();
     while (awaits_confirm())
         co_await confirmed_.wait();
     co_await open();
-    co_return alone;
+    co_return turn;
 }
 
 /// It tries once more if the connection has been lost since the last turn, or after making room.
@@ -84,14 +84,14 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
         co_await open();
     }
     const connection_ptr connection = connection_.lock();
-    const publisher on = publisher_;
-    const std::uint64_t used = generation_;
+    const publisher sender = publisher_;
+    const std::uint64_t used_generation = generation_;
     const spec::basic::publish method = to_queue(queue);
     ++publishing_count_;
-    auto outcome = co_await on.publish(method, properties, body);
+    auto outcome = co_await sender.publish(method, properties, body);
     std::error_code fault = outcome.code();
     if (refused_size(outcome.text())) // requests must wait until the publisher has a new channel
-        co_await on.ready(asio::redirect_error(asio::use_awaitable, fault));
+        co_await sender.ready(asio::redirect_error(asio::use_awaitable, fault));
     if (--publishing_count_ == 0)
         confirmed_.now();
     if (connection)
@@ -99,7 +99,7 @@ asio::awaitable<publish_outcome> control_channel::publish(std::string_view queue
     const bool may_be_closed = outcome.what() == publish_outcome::kind::unknown ||
                                (outcome.what() == publish_outcome::kind::refused && fault &&
                                 fault != errc::header_exceeds_frame_max);
-    if (used != generation_)
+    if (used_generation != generation_)
         co_return outcome;
     has_nacked_ = has_nacked_ || outcome.what() == publish_outcome::kind::nacked;
     // The next channel opens only after the last confirm, which must not hold up other queues.
@@ -131,7 +131,7 @@ asio::awaitable<void> control_channel::drain() {
 }
 
 asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_declare declaration) {
-    const async_mutex::guard alone = co_await open_alone();
+    const async_mutex::guard turn = co_await open_alone();
     try {
         auto answer = co_await declare_in_time(publisher_, declaration);
         co_return answer;
@@ -142,19 +142,19 @@ asio::awaitable<reply<spec::queue::declare>> control_channel::declare(timed_decl
 }
 
 asio::awaitable<got> control_channel::get(std::string_view queue,
-                                          std::function<bool(const delivery&)> takes) {
-    const async_mutex::guard alone = co_await open_alone();
+                                          std::function<bool(const delivery&)> should_take) {
+    const async_mutex::guard turn = co_await open_alone();
     try {
         const spec::basic::get question{.queue = queue};
-        const publisher on = publisher_; // close() may come meanwhile
-        got oldest = co_await on.request(question);
+        const publisher sender = publisher_; // close() may come meanwhile
+        got oldest = co_await sender.request(question);
         if (!oldest.empty) {
-            if (takes(oldest.message))
-                co_await on.ack(oldest.message);
+            if (should_take(oldest.message))
+                co_await sender.ack(oldest.message);
             else
-                co_await on.nack(oldest.message, true);
-            const spec::basic::qos later{.prefetch_count = 1}; // its answer comes after that
-            co_await on.request(later);
+                co_await sender.nack(oldest.message, true);
+            const spec::basic::qos barrier{.prefetch_count = 1}; // its answer comes after that
+            co_await sender.request(barrier);
         }
         co_return oldest;
     } catch (...) {

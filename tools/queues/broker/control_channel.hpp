@@ -49,7 +49,7 @@ class control_channel {
 
     template <class Method>
     asio::awaitable<reply<Method>> request(Method method) {
-        const async_mutex::guard alone = co_await open_alone();
+        const async_mutex::guard turn = co_await open_alone();
         try {
             auto answer = co_await publisher_.request(method);
             co_return answer;
@@ -59,9 +59,10 @@ class control_channel {
         }
     }
     asio::awaitable<reply<spec::queue::declare>> declare(timed_declare declaration);
-    /// Takes the oldest message out of a queue if `takes` says so; otherwise that goes back.
+    /// Takes the oldest message out of a queue if `should_take` says so; otherwise that goes back.
     /// Returns when the broker knows.
-    asio::awaitable<got> get(std::string_view queue, std::function<bool(const delivery&)> takes);
+    asio::awaitable<got> get(std::string_view queue,
+                             std::function<bool(const delivery&)> should_take);
     asio::awaitable<broker_version> version();
 
     /// Deletes a queue that the tool can do without, and returns true, if there is one.

@@ -63,18 +63,18 @@ std::string_view without_code_name(std::string_view text) {
 /// quotes. If `after` is missing, it ends at the last one.
 std::string name_between(std::string_view text, std::string_view before,
                          std::string_view after = "' in vhost") {
-    const std::size_t at = text.find(before);
-    if (at == std::string_view::npos)
+    const std::size_t offset = text.find(before);
+    if (offset == std::string_view::npos)
         return {};
-    text.remove_prefix(at + before.size());
+    text.remove_prefix(offset + before.size());
     return std::string{text.substr(0, std::min(text.find(after), text.rfind('\'')))};
 }
 
 std::optional<std::uint64_t> number_after(std::string_view text, std::string_view before) {
-    const std::size_t at = text.find(before);
-    if (at == std::string_view::npos)
+    const std::size_t offset = text.find(before);
+    if (offset == std::string_view::npos)
         return std::nullopt;
-    text.remove_prefix(at + before.size());
+    text.remove_prefix(offset + before.size());
     std::uint64_t value = 0;
     if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc{})
         return std::nullopt;
@@ -97,14 +97,14 @@ std::string_view refused_right(std::string_view words, method_id method) {
 }
 
 /// An error without a text is one of our own.
-refusal_kind classify(const close_reason& why) {
-    if (why.code == reply_code::not_found && why.text.empty() && !why.by_peer)
+refusal_kind classify(const close_reason& reason) {
+    if (reason.code == reply_code::not_found && reason.text.empty() && !reason.by_peer)
         return refusal_kind::no_queue;
-    const std::string_view words = without_code_name(why.text);
+    const std::string_view words = without_code_name(reason.text);
     for (const known_text& each : known_texts)
-        if (why.code == each.code && words.starts_with(each.start) && contains(words, each.part))
+        if (reason.code == each.code && words.starts_with(each.start) && contains(words, each.part))
             return each.kind;
-    return proto::is_away_answer(why) ? refusal_kind::node_down : refusal_kind::unknown;
+    return proto::is_away_answer(reason) ? refusal_kind::node_down : refusal_kind::unknown;
 }
 
 close_reason reason_for(const error& fault) {
@@ -115,9 +115,9 @@ close_reason reason_for(const error& fault) {
 
 } // namespace
 
-refusal_details parse_refusal(const close_reason& why) {
-    const std::string_view words = without_code_name(why.text);
-    refusal_details result{classify(why), std::string(words), name_between(words, "queue '")};
+refusal_details parse_refusal(const close_reason& reason) {
+    const std::string_view words = without_code_name(reason.text);
+    refusal_details result{classify(reason), std::string(words), name_between(words, "queue '")};
     switch (result.kind) {
     case refusal_kind::no_exchange:
         result.name = name_between(words, "'");
@@ -125,7 +125,7 @@ refusal_details parse_refusal(const close_reason& why) {
     case refusal_kind::no_permission: // "access to queue 'q' in vhost '/' refused for user 'app'"
         result.name = name_between(words, "access to ", " refused for user");
         result.owner = name_between(words, " refused for user '", "'");
-        result.permission = refused_right(words, why.method);
+        result.permission = refused_right(words, reason.method);
         break;
     case refusal_kind::queue_limit: { // "queue limit in vhost 'v' (100)", or "in cluster (100)"
         const std::string_view end = words.substr(words.rfind("queue limit in "));
@@ -156,9 +156,9 @@ refusal_kind kind_of(const error& fault) {
     return classify(reason_for(fault));
 }
 
-error to_error(const close_reason& why) {
-    return error(failure{why.code ? why.code : errc::connection_lost,
-                         std::make_shared<const close_reason>(why)});
+error to_error(const close_reason& reason) {
+    return error(failure{reason.code ? reason.code : errc::connection_lost,
+                         std::make_shared<const close_reason>(reason)});
 }
 
 bool is_missing(const error& fault) {
@@ -167,11 +167,11 @@ bool is_missing(const error& fault) {
            (kind == refusal_kind::no_queue || kind == refusal_kind::no_exchange);
 }
 
-proto::interruption interruption_of(const error& why) {
-    if (why.code() == reply_code::not_found)
-        return is_missing(why) ? proto::interruption::gone : proto::interruption::away;
-    close_reason reason = reason_for(why);
-    reason.code = why.code();
+proto::interruption interruption_of(const error& fault) {
+    if (fault.code() == reply_code::not_found)
+        return is_missing(fault) ? proto::interruption::gone : proto::interruption::away;
+    close_reason reason = reason_for(fault);
+    reason.code = fault.code();
     return proto::interruption_of(reason);
 }
 
@@ -192,20 +192,21 @@ bool is_login_refused(const error& fault) {
            kind_of(fault) == refusal_kind::no_vhost_permission;
 }
 
-bool names_another_queue(const error& fault, const std::string& own) {
+bool names_another_queue(const error& fault, const std::string& own_queue) {
     constexpr std::size_t compared_size_max = 100; // the broker cuts long texts
     if (fault.code() != reply_code::internal_error || fault.reason() == nullptr)
         return false;
     const std::string& text = fault.reason()->text;
     return text.find("queue '") != std::string::npos &&
-           text.find(("'" + own + "'").substr(0, compared_size_max)) == std::string::npos;
+           text.find(("'" + own_queue + "'").substr(0, compared_size_max)) == std::string::npos;
 }
 
-bool is_channel_error(const error& why) {
-    return why.code() == reply_code::access_refused || why.code() == reply_code::not_found ||
-           why.code() == reply_code::resource_locked ||
-           why.code() == reply_code::precondition_failed ||
-           why.code() == reply_code::content_too_large || why.code() == reply_code::no_consumers;
+bool is_channel_error(const error& fault) {
+    return fault.code() == reply_code::access_refused || fault.code() == reply_code::not_found ||
+           fault.code() == reply_code::resource_locked ||
+           fault.code() == reply_code::precondition_failed ||
+           fault.code() == reply_code::content_too_large ||
+           fault.code() == reply_code::no_consumers;
 }
 
 std::optional<std::uint64_t> refused_size(std::string_view text) {

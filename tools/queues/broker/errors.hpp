@@ -45,9 +45,9 @@ struct refusal_details {
     std::optional<std::uint64_t> limit = {};
 };
 
-refusal_details parse_refusal(const close_reason& why);
+refusal_details parse_refusal(const close_reason& reason);
 refusal_kind kind_of(const error& fault);
-error to_error(const close_reason& why);
+error to_error(const close_reason& reason);
 
 /// True only if the broker says that there is no such queue or exchange.
 bool is_missing(const error& fault);
@@ -55,9 +55,9 @@ bool is_missing(const error& fault);
 /// as "not found", too, so any "not found" with an unknown text counts.
 bool is_away(const error& fault);
 /// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
-bool is_channel_error(const error& why);
+bool is_channel_error(const error& fault);
 /// What the error means for a consumer.
-proto::interruption interruption_of(const error& why);
+proto::interruption interruption_of(const error& fault);
 
 /// True if the broker refused a channel because the user, the node or the connection has too many.
 bool is_channel_limit(const error& fault);
@@ -65,7 +65,7 @@ bool is_queue_limit(const error& fault);
 /// True if other credentials could succeed.
 bool is_login_refused(const error& fault);
 /// A basic.get that finds no leader closes the connection, and so fails the other queues' requests.
-bool names_another_queue(const error& fault, const std::string& own);
+bool names_another_queue(const error& fault, const std::string& own_queue);
 
 /// The size of a message that the broker refused as too large; nothing if `text` tells of none.
 std::optional<std::uint64_t> refused_size(std::string_view text);

@@ -19,10 +19,10 @@ bool is_lasting(const error& refusal) {
 /// True if the queue is there as planned, or if an administrator has declared it for a user who may
 /// not.
 template <class Connection>
-asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool may_create) {
+asio::awaitable<bool> find_or_declare(Connection& connection, planned_queue plan, bool may_create) {
     try {
         if (may_create) {
-            const std::string difference = co_await tools::declare(on, plan);
+            const std::string difference = co_await tools::declare(connection, plan);
             co_return difference.empty();
         }
     } catch (const error& refusal) {
@@ -30,7 +30,7 @@ asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool m
             throw;
     }
     try {
-        co_await read_queue_counts(on, plan.name());
+        co_await read_queue_counts(connection, plan.name());
     } catch (const error& refusal) {
         if (!is_lasting(refusal))
             throw;
@@ -42,7 +42,7 @@ asio::awaitable<bool> find_or_declare(Connection& on, planned_queue plan, bool m
 } // namespace
 
 template <class Connection>
-asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_version version,
+asio::awaitable<bool> high_priority_rungs::provide(Connection& connection, broker_version version,
                                                    std::chrono::milliseconds time) {
     if (!needs_high_priority_retry_queues(version))
         co_return false;
@@ -50,33 +50,34 @@ asio::awaitable<bool> high_priority_rungs::provide(Connection& on, broker_versio
                                      shell_operands({queue_}));
     try {
         const planned_queue plan = plan_retry_queue(queue_, time, retry_priority::high);
-        const bool is_usable = co_await find_or_declare(on, plan, may_create_);
+        const bool is_usable = co_await find_or_declare(connection, plan, may_create_);
         if (is_usable)
             co_return true;
     } catch (const queue_name_error& name_too_long) {
         remedy = name_too_long.what();
     }
-    say_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
+    log_.warning(fmt::format("cannot use queue '{}', so tasks with a priority above 4 wait in "
                              "'{}', where they can delay other tasks; {}",
                              retry_queue_name(queue_, time, retry_priority::high),
                              retry_queue_name(queue_, time), remedy));
     co_return false;
 }
 
-asio::awaitable<void> high_priority_rungs::prepare(client on, std::chrono::milliseconds time) {
-    if (is_prepared(time))
-        co_return;
-    const table server = co_await on.server_properties();
-    const bool is_usable = co_await provide(on, version_of(server), time);
-    usable_[time] = is_usable;
-}
-
-asio::awaitable<void> high_priority_rungs::prepare(control_channel& by,
+asio::awaitable<void> high_priority_rungs::prepare(client connection,
                                                    std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
-    const broker_version version = co_await by.version();
-    const bool is_usable = co_await provide(by, version, time);
+    const table server = co_await connection.server_properties();
+    const bool is_usable = co_await provide(connection, version_of(server), time);
+    usable_[time] = is_usable;
+}
+
+asio::awaitable<void> high_priority_rungs::prepare(control_channel& control,
+                                                   std::chrono::milliseconds time) {
+    if (is_prepared(time))
+        co_return;
+    const broker_version version = co_await control.version();
+    const bool is_usable = co_await provide(control, version, time);
     usable_[time] = is_usable;
 }
 

@@ -21,13 +21,13 @@ namespace taskwire::tools {
 /// *Thread safety*: none; everything on the strand.
 class high_priority_rungs {
   public:
-    high_priority_rungs(std::string queue, bool may_create, reporter& say)
-        : queue_(std::move(queue)), may_create_(may_create), say_(say) {}
+    high_priority_rungs(std::string queue, bool may_create, reporter& log)
+        : queue_(std::move(queue)), may_create_(may_create), log_(log) {}
 
     /// Finds or declares the rung for `time`, unless it is_prepared().
     /// *Errors*: throws taskwire::error if the broker or the rung is unavailable.
-    asio::awaitable<void> prepare(client on, std::chrono::milliseconds time);
-    asio::awaitable<void> prepare(control_channel& by, std::chrono::milliseconds time);
+    asio::awaitable<void> prepare(client connection, std::chrono::milliseconds time);
+    asio::awaitable<void> prepare(control_channel& control, std::chrono::milliseconds time);
 
     bool is_prepared(std::chrono::milliseconds time) const { return usable_.contains(time); }
     /// The rung has been deleted.
@@ -39,12 +39,12 @@ class high_priority_rungs {
 
   private:
     template <class Connection>
-    asio::awaitable<bool> provide(Connection& on, broker_version version,
+    asio::awaitable<bool> provide(Connection& connection, broker_version version,
                                   std::chrono::milliseconds time);
 
     std::string queue_;
     bool may_create_;
-    reporter& say_;
+    reporter& log_;
     std::map<std::chrono::milliseconds, bool> usable_;
 };
 

@@ -5,13 +5,13 @@
 
 namespace taskwire::tools {
 
-asio::awaitable<bool> read_pause(side_channel on, std::string queue) {
+asio::awaitable<bool> read_pause(side_channel channel, std::string queue) {
     const std::string marker = pause_marker_of(queue);
     if (marker.size() > short_string_size_max)
         co_return false;
     try {
         const spec::exchange::declare question{.exchange = marker, .passive = true};
-        co_await on.request(question);
+        co_await channel.request(question);
     } catch (const error& fault) {
         if (fault.code() != reply_code::not_found)
             throw;
@@ -20,15 +20,15 @@ asio::awaitable<bool> read_pause(side_channel on, std::string queue) {
     co_return true;
 }
 
-asio::awaitable<void> write_pause(control_channel& by, std::string queue, bool is_paused) {
+asio::awaitable<void> write_pause(control_channel& control, std::string queue, bool is_paused) {
     const std::string marker = pause_marker_of(queue);
     if (is_paused) {
-        const spec::exchange::declare order{
+        const spec::exchange::declare method{
             .exchange = marker, .type = "fanout", .durable = true, .internal = true};
-        co_await by.request(order);
+        co_await control.request(method);
     } else { // an exchange that has bindings is not ours
-        const spec::exchange::delete_ order{.exchange = marker, .if_unused = true};
-        co_await by.request(order);
+        const spec::exchange::delete_ method{.exchange = marker, .if_unused = true};
+        co_await control.request(method);
     }
 }
 

@@ -10,8 +10,8 @@
 namespace taskwire::tools {
 
 /// The broker logs a "no" as an error.
-asio::awaitable<bool> read_pause(side_channel on, std::string queue);
+asio::awaitable<bool> read_pause(side_channel channel, std::string queue);
 
-asio::awaitable<void> write_pause(control_channel& by, std::string queue, bool is_paused);
+asio::awaitable<void> write_pause(control_channel& control, std::string queue, bool is_paused);
 
 } // namespace taskwire::tools

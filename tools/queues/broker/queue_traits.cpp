@@ -111,8 +111,8 @@ bool rules_out_stream(const queue_difference& difference) {
             (!difference.is_cut && difference.value != "stream"));
 }
 
-asio::awaitable<side_channel> shared_channel_of(control_channel& by) {
-    co_return side_channel(by);
+asio::awaitable<side_channel> shared_channel_of(control_channel& control) {
+    co_return side_channel(control);
 }
 
 } // namespace
@@ -126,10 +126,10 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
     bool may_overflow = false;
     for (int left = needs_all ? declaration_count_max : 1; left > 0 && !is_equal; --left) {
         try {
-            const side_channel on = co_await open_channel();
-            may_overflow = refusal_may_overflow(expected.name(), on.broker());
+            const side_channel channel = co_await open_channel();
+            may_overflow = refusal_may_overflow(expected.name(), channel.broker());
             const spec::queue::declare request = next.request_for(expected.name());
-            co_await on.request(request);
+            co_await channel.request(request);
             is_equal = true;
             result.arguments = table(request.arguments);
             result.may_be_stream = false;
@@ -162,8 +162,9 @@ inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, plann
     co_return result;
 }
 
-asio::awaitable<queue_inspection> inspect_queue(control_channel& by, planned_queue expected) {
-    return inspect_queue([&by] { return shared_channel_of(by); }, std::move(expected), true);
+asio::awaitable<queue_inspection> inspect_queue(control_channel& control, planned_queue expected) {
+    return inspect_queue([&control] { return shared_channel_of(control); }, std::move(expected),
+                         true);
 }
 
 } // namespace taskwire::tools

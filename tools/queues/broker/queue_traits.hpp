@@ -30,6 +30,6 @@ asio::awaitable<queue_inspection>
 inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
               bool needs_all);
 /// The same on a control channel's channel, for all traits.
-asio::awaitable<queue_inspection> inspect_queue(control_channel& by, planned_queue expected);
+asio::awaitable<queue_inspection> inspect_queue(control_channel& control, planned_queue expected);
 
 } // namespace taskwire::tools

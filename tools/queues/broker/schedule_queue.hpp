@@ -6,15 +6,15 @@ namespace taskwire::tools {
 
 /// Declares the queue of plan_schedule_queue(). If another kind of queue has its name, this returns
 /// the difference; otherwise "". `Connection` is a client or a control channel.
-/// *Lifetimes*: `on` must outlive the coroutine. *Errors*: throws taskwire::error.
+/// *Lifetimes*: `connection` must outlive the coroutine. *Errors*: throws taskwire::error.
 template <class Connection>
-asio::awaitable<std::string> declare_schedule_queue(Connection& on, std::string queue,
+asio::awaitable<std::string> declare_schedule_queue(Connection& connection, std::string queue,
                                                     broker_version version) {
     const planned_queue current = plan_schedule_queue(queue, version);
     const planned_queue before_upgrade = plan_schedule_queue(queue, {3, 10, 0});
-    std::string difference = co_await declare(on, current);
+    std::string difference = co_await declare(connection, current);
     if (!difference.empty())
-        difference = co_await declare(on, before_upgrade);
+        difference = co_await declare(connection, before_upgrade);
     co_return difference;
 }
 

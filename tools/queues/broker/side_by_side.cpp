@@ -25,12 +25,12 @@ asio::awaitable<bool> request_side_by_side(control_channel& control,
     bool has_failed = false;
     const auto use_one_channel = [&]() -> asio::awaitable<void> {
         try {
-            for (pooled_channel own; next < queues.size() && !has_failed;) {
+            for (pooled_channel own_channel; next < queues.size() && !has_failed;) {
                 const std::string& name = queues[next++];
-                if (!own.handle || own.handle.reason())
-                    own = co_await pool.open_channel(purpose::control, sharing::never);
-                const side_channel on(control, own);
-                const bool is_done = co_await request(on, name);
+                if (!own_channel.handle || own_channel.handle.reason())
+                    own_channel = co_await pool.open_channel(purpose::control, sharing::never);
+                const side_channel channel(control, own_channel);
+                const bool is_done = co_await request(channel, name);
                 has_failed = has_failed || !is_done;
             }
         } catch (const error& fault) {
@@ -57,9 +57,9 @@ asio::awaitable<bool> request_side_by_side(control_channel& control,
 asio::awaitable<queue_answers>
 survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
     queue_answers answers;
-    const queue_request ask = [&](side_channel on, std::string name) -> asio::awaitable<bool> {
+    const queue_request ask = [&](side_channel channel, std::string name) -> asio::awaitable<bool> {
         const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
-        const queue_answer answer = co_await survey(on, name, needs_proof);
+        const queue_answer answer = co_await survey(channel, name, needs_proof);
         const bool is_known = !std::holds_alternative<no_count>(answer);
         if (is_known || std::chrono::steady_clock::now() >= timeout_at) // one timeout is enough
             answers.emplace(name, answer);

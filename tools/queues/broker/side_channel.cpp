@@ -5,32 +5,33 @@
 
 namespace taskwire::tools {
 
-bool refusal_may_overflow(std::string_view name, const connect_options& to,
+bool refusal_may_overflow(std::string_view name, const connect_options& broker,
                           std::size_t other_size) {
-    const std::string names = std::string(name) + to.protocol.virtual_host;
+    const std::string names = std::string(name) + broker.protocol.virtual_host;
     return names.size() + other_size > refusal_text_size_max &&
            std::ranges::any_of(names, [](unsigned char each) { return each >= 0x80; });
 }
 
-/// `looked_up`: the name in a passive declare, whose refusal is then known without its text.
-void side_channel::rethrow(const error& fault, std::string_view looked_up) const {
+/// `passive_name`: the name in a passive declare, whose refusal is then known without its text.
+void side_channel::rethrow(const error& fault, std::string_view passive_name) const {
     constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
-    if (fault.code() == reply_code::internal_error && !looked_up.empty() &&
-        refusal_may_overflow(looked_up, broker(), not_found_text.size()))
+    if (fault.code() == reply_code::internal_error && !passive_name.empty() &&
+        refusal_may_overflow(passive_name, broker(), not_found_text.size()))
         throw error(failure{make_error_code(reply_code::not_found)});
     throw fault;
 }
 
 template <class Method>
-asio::awaitable<reply<Method>> side_channel::send(Method method, std::string_view looked_up) const {
+asio::awaitable<reply<Method>> side_channel::send(Method method,
+                                                  std::string_view passive_name) const {
     reply<Method> answer;
     try {
-        if (own_.handle)
-            answer = co_await own_.handle.request(method);
+        if (own_channel_.handle)
+            answer = co_await own_channel_.handle.request(method);
         else
             answer = co_await control_->request(method);
     } catch (const error& fault) {
-        rethrow(fault, looked_up);
+        rethrow(fault, passive_name);
     }
     co_return answer;
 }
@@ -39,8 +40,8 @@ asio::awaitable<reply<spec::queue::declare>>
 side_channel::request(timed_declare declaration) const {
     reply<spec::queue::declare> answer;
     try {
-        if (own_.handle)
-            answer = co_await declare_in_time(own_.handle, declaration);
+        if (own_channel_.handle)
+            answer = co_await declare_in_time(own_channel_.handle, declaration);
         else
             answer = co_await control_->declare(declaration);
     } catch (const error& fault) {
@@ -66,12 +67,12 @@ side_channel::request(spec::queue::delete_ method) const {
 
 asio::awaitable<std::uint32_t> side_channel::count_by_leader(std::string queue) const {
     got first;
-    if (own_.handle) {
+    if (own_channel_.handle) {
         const spec::basic::get question{.queue = queue};
-        first = co_await own_.handle.request(question);
+        first = co_await own_channel_.handle.request(question);
         if (!first.empty) {
             const spec::basic::nack requeue{delivery_id(first.message).delivery_tag, false, true};
-            co_await own_.handle.send(requeue);
+            co_await own_channel_.handle.send(requeue);
         }
     } else {
         const std::function<bool(const delivery&)> none = [](const delivery&) { return false; };
@@ -84,8 +85,8 @@ asio::awaitable<void> side_channel::publish(std::string_view queue,
                                             spec::basic::properties properties,
                                             std::string_view body) const {
     const spec::basic::publish method{.routing_key = queue};
-    if (own_.handle)
-        co_await own_.handle.publish(method, properties, body);
+    if (own_channel_.handle)
+        co_await own_channel_.handle.publish(method, properties, body);
     else
         co_await control_->publish(queue, properties, body);
 }

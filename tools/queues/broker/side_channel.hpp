@@ -18,7 +18,7 @@ inline constexpr std::size_t refusal_text_size_max = 255;
 /// text that has `other_size` bytes besides that name and the vhost. RabbitMQ 4 cuts the text at
 /// 255 characters instead of bytes, and then cannot encode it.
 /// Source: RabbitMQ, rabbit_binary_generator.erl, amqp_exception_explanation/2.
-bool refusal_may_overflow(std::string_view name, const connect_options& to,
+bool refusal_may_overflow(std::string_view name, const connect_options& broker,
                           std::size_t other_size = refusal_text_size_max);
 
 /// A channel for questions about queues and exchanges: one of its own, which ends at the first
@@ -28,8 +28,8 @@ bool refusal_may_overflow(std::string_view name, const connect_options& to,
 class side_channel {
   public:
     side_channel(control_channel& shared) : control_(&shared) {}
-    side_channel(control_channel& shared, pooled_channel own)
-        : control_(&shared), own_(std::move(own)) {}
+    side_channel(control_channel& shared, pooled_channel own_channel)
+        : control_(&shared), own_channel_(std::move(own_channel)) {}
 
     asio::awaitable<reply<spec::queue::declare>> request(spec::queue::declare method) const;
     asio::awaitable<reply<spec::queue::declare>> request(timed_declare declaration) const;
@@ -47,11 +47,11 @@ class side_channel {
 
   private:
     template <class Method>
-    asio::awaitable<reply<Method>> send(Method method, std::string_view looked_up) const;
-    [[noreturn]] void rethrow(const error& fault, std::string_view looked_up) const;
+    asio::awaitable<reply<Method>> send(Method method, std::string_view passive_name) const;
+    [[noreturn]] void rethrow(const error& fault, std::string_view passive_name) const;
 
     control_channel* control_;
-    pooled_channel own_;
+    pooled_channel own_channel_;
 };
 
 } // namespace taskwire::tools

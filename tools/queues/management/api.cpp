@@ -81,12 +81,12 @@ bool is_deeper_than(const json& value, int depth) {
 /// A proxy that decodes the path turns /api/policies/%2F into the list of all vhosts. That list
 /// could also lack our vhost, so it is refused and not filtered.
 void check_vhosts(const api_address& address, const json& document) {
-    const std::string& ours = address.connection.protocol.virtual_host;
+    const std::string& vhost = address.connection.protocol.virtual_host;
     for (const json& entry : document.contains("items") ? document.at("items") : document)
-        if (entry.contains("vhost") && entry.at("vhost") != ours)
+        if (entry.contains("vhost") && entry.at("vhost") != vhost)
             throw error_at(address,
-                           fmt::format("a request for vhost '{}' was answered for vhost '{}'", ours,
-                                       entry.at("vhost").get<std::string>()),
+                           fmt::format("a request for vhost '{}' was answered for vhost '{}'",
+                                       vhost, entry.at("vhost").get<std::string>()),
                            "a proxy must pass %2F in the path unchanged; in nginx, give proxy_pass "
                            "no path, and set the broker's management.path_prefix instead",
                            exit_code::configuration);
@@ -246,15 +246,17 @@ asio::awaitable<broker_version> api::identify() {
         co_return *version_;
     const table server = co_await pool_.server_properties();
     const auto field = server.view().find("cluster_name");
-    const std::string ours(field ? field->as_string().value_or("") : "");
+    const std::string broker_cluster(field ? field->as_string().value_or("") : "");
     http_response response = co_await get("overview?disable_stats=true&columns=cluster_name");
-    const std::string theirs = decode(address_, response, read_cluster_name);
-    if (theirs != ours) {
+    const std::string api_cluster = decode(address_, response, read_cluster_name);
+    if (api_cluster != broker_cluster) {
         response = co_await get("vhosts?disable_stats=true&columns=cluster_state");
-        if (!decode(address_, response, [&ours](const json& list) { return has_node(list, ours); }))
+        if (!decode(address_, response,
+                    [&broker_cluster](const json& list) { return has_node(list, broker_cluster); }))
             throw error_at(
                 address_,
-                fmt::format("it belongs to cluster '{}', but the broker to '{}'", theirs, ours),
+                fmt::format("it belongs to cluster '{}', but the broker to '{}'", api_cluster,
+                            broker_cluster),
                 "check --api-url and --url; if this is one cluster, name it with rabbitmqctl "
                 "set_cluster_name",
                 exit_code::configuration);

@@ -16,8 +16,8 @@ namespace taskwire::tools::management {
 
 namespace {
 
-[[noreturn]] void refuse(const std::string& why) {
-    throw usage_error("--api-url: " + why);
+[[noreturn]] void refuse(const std::string& problem) {
+    throw usage_error("--api-url: " + problem);
 }
 
 /// Apart from its scheme and path, the URL has the form of an AMQP URI.

@@ -12,10 +12,11 @@ namespace taskwire::tools::stats {
 
 namespace {
 
-bool has_no_work(const queue_status& of) {
-    return of.ready == 0U && of.waiting == 0U && of.failed &&
-           of.coverage == roll_call_coverage::complete && of.total(&worker_report::running) == 0U &&
-           of.total(&worker_report::prefetched) == 0U;
+bool has_no_work(const queue_status& status) {
+    return status.ready == 0U && status.waiting == 0U && status.failed &&
+           status.coverage == roll_call_coverage::complete &&
+           status.total(&worker_report::running) == 0U &&
+           status.total(&worker_report::prefetched) == 0U;
 }
 
 std::string fingerprint_of(const std::vector<queue_status>& sample) {
@@ -30,31 +31,31 @@ std::string fingerprint_of(const std::vector<queue_status>& sample) {
 
 } // namespace
 
-std::string why_uncertain(const queue_status& of) {
-    if (of.problem)
-        return of.problem->problem;
-    if (!of.silent_workers || (!of.is_partial && (!of.waiting || !of.failed)))
-        return fmt::format("{}", fmt::join(of.notes, "; "));
-    if (*of.silent_workers > 0)
-        return count_of(*of.silent_workers, "worker") + " did not answer the roll call in time";
-    if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
+std::string why_uncertain(const queue_status& status) {
+    if (status.problem)
+        return status.problem->problem;
+    if (!status.silent_workers || (!status.is_partial && (!status.waiting || !status.failed)))
+        return fmt::format("{}", fmt::join(status.notes, "; "));
+    if (*status.silent_workers > 0)
+        return count_of(*status.silent_workers, "worker") + " did not answer the roll call in time";
+    if (const std::uint64_t others = status.other_consumers().value_or(0); others > 0)
         return count_of(others, "consumer") +
                " did not answer the roll call, and may hold tasks (to answer, a worker must be "
                "allowed to declare '" +
-               roll_call_queue_of(of.queue) +
+               roll_call_queue_of(status.queue) +
                "', and have neither --must-exist nor --no-roll-call); " +
                std::string(dead_node_hint);
     return {};
 }
 
-std::string why_stalled(const queue_status& of) {
-    if (of.ready.value_or(0) + of.waiting.value_or(0) == 0)
+std::string why_stalled(const queue_status& status) {
+    if (status.ready.value_or(0) + status.waiting.value_or(0) == 0)
         return {};
-    if (of.is_paused == true)
-        return fmt::format("'{}' is paused; waiting for: taskwire resume {}", of.queue,
-                           shell_operands({of.queue}));
-    if (of.workers.empty() && of.consumers == 0U && of.silent_workers.value_or(0) == 0)
-        return fmt::format("no worker is taking tasks from '{}'; waiting for one", of.queue);
+    if (status.is_paused == true)
+        return fmt::format("'{}' is paused; waiting for: taskwire resume {}", status.queue,
+                           shell_operands({status.queue}));
+    if (status.workers.empty() && status.consumers == 0U && status.silent_workers.value_or(0) == 0)
+        return fmt::format("no worker is taking tasks from '{}'; waiting for one", status.queue);
     return {};
 }
 

@@ -9,9 +9,9 @@
 namespace taskwire::tools::stats {
 
 /// Why the queue may have tasks that its status does not show; "" if it shows all.
-std::string why_uncertain(const queue_status& of);
+std::string why_uncertain(const queue_status& status);
 /// Why the queue's tasks will not start; "" if it has none, or if they will.
-std::string why_stalled(const queue_status& of);
+std::string why_stalled(const queue_status& status);
 
 /// Decides from successive samples when the work of some queues is done.
 ///

@@ -17,8 +17,8 @@ const error* refusal_cache::find(const std::string& name, time_point now) const 
     if (found == entries_.end())
         return nullptr;
     const entry& known = found->second;
-    return now < known.at + (known.is_suspected ? known.backoff : age_max) ? &known.refusal
-                                                                           : nullptr;
+    return now < known.refused_at + (known.is_suspected ? known.backoff : age_max) ? &known.refusal
+                                                                                   : nullptr;
 }
 
 bool refusal_cache::suspect(const std::string& name) {

@@ -29,7 +29,7 @@ class refusal_cache {
   private:
     struct entry {
         error refusal;
-        time_point at;
+        time_point refused_at;
         std::chrono::seconds backoff;
         bool is_suspected = false;
     };

@@ -53,11 +53,11 @@ asio::awaitable<void> roll_caller::open() {
     if (rpc_ && !rpc_.reason())
         co_return;
     rpc_ = {};
-    const connection_ptr on = co_await pool_.connection_for(use_);
-    if (on->plain)
-        rpc_ = co_await rpc_client::open(on->plain);
+    const connection_ptr connection = co_await pool_.connection_for(use_);
+    if (connection->plain)
+        rpc_ = co_await rpc_client::open(connection->plain);
     else
-        rpc_ = co_await rpc_client::open(on->recovering);
+        rpc_ = co_await rpc_client::open(connection->recovering);
 }
 
 void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time_max) {
@@ -67,9 +67,9 @@ void roll_caller::send_questions(roll_call& call, std::chrono::milliseconds time
         call.is_unroutable = call.is_unroutable || fault == reply_code::no_route;
         const bool is_missed = fault == errc::call_timed_out || fault == reply_code::no_route;
         if (fault && !is_missed) {
-            const std::optional<close_reason> why = rpc_ ? rpc_.reason() : std::nullopt;
+            const std::optional<close_reason> reason = rpc_ ? rpc_.reason() : std::nullopt;
             call.refusal.emplace(
-                failure{fault, why ? std::make_shared<close_reason>(*why) : nullptr});
+                failure{fault, reason ? std::make_shared<close_reason>(*reason) : nullptr});
         }
         auto report = fault ? std::nullopt : parse_report(answer.body());
         if (report && std::ranges::count(call.answers, report->id, &worker_report::id) == 0)

@@ -23,13 +23,16 @@ constexpr std::chrono::seconds listing_interval{5};
 } // namespace
 
 status_reader::status_reader(connection_pool& pool, reader_options options)
-    : options_(std::move(options)), by_(pool), locator_(by_, options_.answer_time), caller_(pool) {
+    : options_(std::move(options)),
+      control_(pool),
+      locator_(control_, options_.answer_time),
+      caller_(pool) {
     if (auto address = management::resolve_api(options_.api_url, pool.broker()))
         api_.emplace(pool, *std::move(address));
 }
 
 void status_reader::close() {
-    by_.close();
+    control_.close();
     caller_.close();
     if (api_)
         api_->cancel();
@@ -37,7 +40,7 @@ void status_reader::close() {
 
 asio::awaitable<void> status_reader::rest() {
     co_await caller_.disconnect();
-    co_await by_.disconnect();
+    co_await control_.disconnect();
 }
 
 std::string status_reader::failed_queue_for(const std::string& queue) const {
@@ -45,27 +48,27 @@ std::string status_reader::failed_queue_for(const std::string& queue) const {
 }
 
 asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::string> queues,
-                                                               rigor how) {
-    version_ = co_await by_.version();
+                                                               rigor effort) {
+    version_ = co_await control_.version();
     answers_.clear();
     const bool reads_all = queues.empty();
     prefixes_ = reads_all ? std::vector<std::string>(1) : queues;
-    if (how >= rigor::proven || clock::now() >= listing_due_)
+    if (effort >= rigor::proven || clock::now() >= listing_due_)
         co_await update_listing();
     if (reads_all) {
-        how = rigor::light; // a proof could take a message of another application
+        effort = rigor::light; // a proof could take a message of another application
         queues = co_await find_all_queues();
     }
     std::vector<queue_status> result(queues.size());
     std::vector<queue_status*> all;
-    for (std::size_t at = 0; at < queues.size(); ++at) {
-        result[at].queue = std::move(queues[at]);
-        co_await read_pause_of(result[at]);
-        all.push_back(&result[at]);
+    for (std::size_t index = 0; index < queues.size(); ++index) {
+        result[index].queue = std::move(queues[index]);
+        co_await read_pause_of(result[index]);
+        all.push_back(&result[index]);
     }
-    if (how == rigor::exhaustive)
+    if (effort == rigor::exhaustive)
         refusals_.clear();
-    co_await find_workers(all, how);
+    co_await find_workers(all, effort);
     for (queue_status& each : result) {
         if (std::ranges::any_of(each.workers, &worker_report::is_paused) &&
             each.is_paused != true) {
@@ -79,7 +82,7 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
         if (each.is_partial)
             continue;
         if (!each.problem || (options_.counts_leftovers && each.state == queue_state::missing))
-            co_await count_other_tasks(each, how);
+            co_await count_other_tasks(each, effort);
     }
     if (reads_all) // some may have been deleted since the listing
         std::erase_if(result,
@@ -88,28 +91,28 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
 }
 
 /// Workers create the failed queue and the retry queues as they need them, in the order of --retry.
-void status_reader::learn_from(const queue_status& of) {
-    history& known = histories_[of.queue];
-    const std::uint64_t retried = of.sum(&worker_report::retried);
-    const std::uint64_t failed = of.sum(&worker_report::failed);
+void status_reader::learn_from(const queue_status& status) {
+    history& known = histories_[status.queue];
+    const std::uint64_t retried = status.sum(&worker_report::retried);
+    const std::uint64_t failed = status.sum(&worker_report::failed);
     if (failed > 0 && failed != known.failed)
-        refusals_.suspect(failed_queue_for(of.queue));
-    for (const worker_report& each : of.workers) {
+        refusals_.suspect(failed_queue_for(status.queue));
+    for (const worker_report& each : status.workers) {
         known.names = name_source::workers;
-        for (const std::string& name : retry_queues_of(of.queue, each.retry_delays, version_))
+        for (const std::string& name : retry_queues_of(status.queue, each.retry_delays, version_))
             known.timer_queues.insert(name);
         for (const std::string& name : each.lease_queues)
-            if (is_lease_of(of.queue, name))
+            if (is_lease_of(status.queue, name))
                 known.timer_queues.insert(name);
         if (options_.follows_workers && !each.failed_queue.empty())
             known.failed_queues.insert(each.failed_queue);
         if (each.retried == 0 || retried == known.retried)
             continue;
         for (const std::chrono::milliseconds time : each.retry_delays)
-            if (refusals_.suspect(retry_queue_name(of.queue, time)))
+            if (refusals_.suspect(retry_queue_name(status.queue, time)))
                 break;
     }
-    known.unexplained = of.unexplained_count();
+    known.unexplained = status.unexplained_count();
     known.retried = retried;
     known.failed = failed;
 }
@@ -136,7 +139,7 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
         return listing_.lacks_queue(name) || refusals_.find(name, clock::now()) != nullptr;
     });
     if (counted.size() >= many)
-        answers_ = co_await survey_side_by_side(by_, counted, false);
+        answers_ = co_await survey_side_by_side(control_, counted, false);
     co_return result;
 }
 
@@ -150,16 +153,16 @@ asio::awaitable<void> status_reader::require_listed(std::string queue) {
 
 // --- the pause and the roll call
 
-asio::awaitable<void> status_reader::read_pause_of(queue_status& of) {
-    const std::string marker = pause_marker_of(of.queue);
+asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
+    const std::string marker = pause_marker_of(status.queue);
     std::optional<error> refusal;
-    if (listing_.lacks_exchange(marker) && of.workers.empty()) { // workers have newer facts
+    if (listing_.lacks_exchange(marker) && status.workers.empty()) { // workers have newer facts
         refusal.emplace(refusal_cache::not_found());
     } else if (const error* known = refusals_.find(marker, clock::now())) {
         refusal.emplace(*known);
     } else {
         try {
-            const bool is_paused = co_await read_pause(by_, of.queue);
+            const bool is_paused = co_await read_pause(control_, status.queue);
             if (!is_paused)
                 refusal.emplace(refusal_cache::not_found());
         } catch (const error& fault) {
@@ -171,16 +174,16 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& of) {
             refusals_.erase(marker);
     }
     if (!refusal || refusal->code() == reply_code::not_found)
-        of.is_paused = !refusal;
+        status.is_paused = !refusal;
     else
-        of.add_note("cannot check for a pause: " + advise_on(*refusal, of.queue).problem);
+        status.add_note("cannot check for a pause: " + advise_on(*refusal, status.queue).problem);
 }
 
 /// The broker counts consumers at another moment than the workers do. Meanwhile workers start and
 /// stop, and a quorum queue counts each fetched task as a consumer. So a new difference is believed
 /// only if it lasts.
-asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor how) {
-    queues = co_await call_roll(queues, how);
+asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor effort) {
+    queues = co_await call_roll(queues, effort);
     for (const queue_status* each : queues) // a new consumer may be the first worker
         histories_[each->queue].roll_call_due = {};
     if (!queues.empty())
@@ -189,34 +192,35 @@ asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> que
     wake_up pause(co_await asio::this_coro::executor);
     while (!queues.empty() && clock::now() < end) {
         co_await pause.wait_for(recount_pause);
-        queues = co_await call_roll(queues, how);
+        queues = co_await call_roll(queues, effort);
     }
 }
 
 /// Returns the queues that should be asked again.
 asio::awaitable<std::vector<queue_status*>>
-status_reader::call_roll(std::vector<queue_status*> queues, rigor how) {
+status_reader::call_roll(std::vector<queue_status*> queues, rigor effort) {
     std::vector<roll_call> calls;
     for (const queue_status* each : queues) {
-        roll_call call = co_await prepare_roll_call(*each, how);
+        roll_call call = co_await prepare_roll_call(*each, effort);
         calls.push_back(std::move(call));
     }
     co_await caller_.ask(calls, options_.answer_time);
     std::vector<queue_status*> doubtful;
-    for (std::size_t at = 0; at < queues.size(); ++at) {
-        queue_status& each = *queues[at];
-        add_answers(each, std::move(calls[at]));
-        co_await count_ready_tasks(each, how);
+    for (std::size_t index = 0; index < queues.size(); ++index) {
+        queue_status& each = *queues[index];
+        add_answers(each, std::move(calls[index]));
+        co_await count_ready_tasks(each, effort);
         if (each.silent_workers && each.unexplained_count() > histories_[each.queue].unexplained)
             doubtful.push_back(&each);
     }
     co_return doubtful;
 }
 
-asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& of, rigor effort) {
-    roll_call call{.address = roll_call_queue_of(of.queue),
-                   .question = make_question(of.is_paused)};
-    if (clock::time_point& due = histories_[of.queue].roll_call_due; clock::now() >= due) {
+asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& status,
+                                                            rigor effort) {
+    roll_call call{.address = roll_call_queue_of(status.queue),
+                   .question = make_question(status.is_paused)};
+    if (clock::time_point& due = histories_[status.queue].roll_call_due; clock::now() >= due) {
         due = clock::now() + first_worker_interval;
         if (is_known_as_missing(call.address))
             refusals_.erase(call.address);
@@ -228,7 +232,7 @@ asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& 
         co_return call;
     }
     try {
-        const roll_call_site site = co_await locator_.locate(of.queue, effort);
+        const roll_call_site site = co_await locator_.locate(status.queue, effort);
         if (site.is_in_use())
             refusals_.erase(call.address);
         else if (site.coverage == roll_call_coverage::complete)
@@ -244,32 +248,33 @@ asio::awaitable<roll_call> status_reader::prepare_roll_call(const queue_status& 
     co_return call;
 }
 
-void status_reader::add_answers(queue_status& of, roll_call call) {
-    of.workers = std::move(call.answers);
-    std::ranges::sort(of.workers, {}, [](const worker_report& each) {
+void status_reader::add_answers(queue_status& status, roll_call call) {
+    status.workers = std::move(call.answers);
+    std::ranges::sort(status.workers, {}, [](const worker_report& each) {
         return std::tie(each.host, each.pid, each.id);
     });
     if (call.is_unroutable)
         call.listener_count = 0;
-    of.silent_workers = call.listener_count - std::min(call.listener_count, of.workers.size());
-    of.roll_call_queue = call.address;
-    of.coverage = call.coverage;
-    of.roll_call_refusal = call.refusal;
+    status.silent_workers =
+        call.listener_count - std::min(call.listener_count, status.workers.size());
+    status.roll_call_queue = call.address;
+    status.coverage = call.coverage;
+    status.roll_call_refusal = call.refusal;
     if (call.coverage == roll_call_coverage::unknown) {
-        of.silent_workers.reset();
-        of.add_note(describe_gap(of.queue, call.coverage));
+        status.silent_workers.reset();
+        status.add_note(describe_gap(status.queue, call.coverage));
     }
     const bool is_forbidden = call.refusal && call.refusal->code() == reply_code::access_refused;
     if (!call.refusal)
         return;
-    of.silent_workers.reset();
-    of.add_note("cannot ask the workers: " + advise_on(*call.refusal, of.queue).problem);
+    status.silent_workers.reset();
+    status.add_note("cannot ask the workers: " + advise_on(*call.refusal, status.queue).problem);
     if (is_forbidden && call.listener_count > 0) // otherwise prepare_roll_call() has added it
         refusals_.add(call.address, *call.refusal, clock::now());
 }
 
 advice status_reader::advise_on(const error& fault, const std::string& queue) const {
-    return advise(fault, make_advice_context({}, by_.broker(), queue));
+    return advise(fault, make_advice_context({}, control_.broker(), queue));
 }
 
 } // namespace taskwire::tools::stats

@@ -41,7 +41,7 @@ class status_reader {
     /// Without `queues`, it reads all that the API lists, with light rigor.
     /// *Errors*: throws taskwire::error if the broker cannot be reached, and management::api_error.
     asio::awaitable<std::vector<queue_status>> read(std::vector<std::string> queues,
-                                                    rigor how = rigor::usual);
+                                                    rigor effort = rigor::usual);
     /// Returns those of `queues` that may exist.
     asio::awaitable<std::set<std::string>> drop_missing(std::set<std::string> queues);
     /// Forgets which queues and markers were missing.
@@ -55,7 +55,7 @@ class status_reader {
     /// For good, and without waiting.
     void close();
 
-    control_channel& connection() { return by_; }
+    control_channel& connection() { return control_; }
     roll_call_locator& locator() { return locator_; }
     /// Null without --api-url.
     management::api* api() { return api_ ? &*api_ : nullptr; }
@@ -81,19 +81,19 @@ class status_reader {
     asio::awaitable<void> update_listing();
     asio::awaitable<std::vector<std::string>> find_all_queues();
     asio::awaitable<void> require_listed(std::string queue);
-    asio::awaitable<void> read_pause_of(queue_status& of);
-    asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor how);
+    asio::awaitable<void> read_pause_of(queue_status& status);
+    asio::awaitable<void> find_workers(std::vector<queue_status*> queues, rigor effort);
     asio::awaitable<std::vector<queue_status*>> call_roll(std::vector<queue_status*> queues,
-                                                          rigor how);
-    asio::awaitable<roll_call> prepare_roll_call(const queue_status& of, rigor effort);
-    void add_answers(queue_status& of, roll_call call);
-    void learn_from(const queue_status& of);
-    asio::awaitable<void> count_ready_tasks(queue_status& of, rigor how);
-    asio::awaitable<void> count_other_tasks(queue_status& of, rigor how);
-    std::set<std::string> timer_queues_of(const queue_status& of, bool guesses);
+                                                          rigor effort);
+    asio::awaitable<roll_call> prepare_roll_call(const queue_status& status, rigor effort);
+    void add_answers(queue_status& status, roll_call call);
+    void learn_from(const queue_status& status);
+    asio::awaitable<void> count_ready_tasks(queue_status& status, rigor effort);
+    asio::awaitable<void> count_other_tasks(queue_status& status, rigor effort);
+    std::set<std::string> timer_queues_of(const queue_status& status, bool guesses);
     /// Returns the total, and adds the queues that exist to `found`.
     asio::awaitable<count> count_all(std::set<std::string> queues, bool needs_proof,
-                                     queue_status& of, queue_lengths& found);
+                                     queue_status& status, queue_lengths& found);
     /// `needs_proof`: a zero counts only if the queue's leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
     /// Gets answers for the next ask_for() of each queue that may be missing.
@@ -102,7 +102,7 @@ class status_reader {
     advice advise_on(const error& fault, const std::string& queue) const;
 
     reader_options options_;
-    control_channel by_;
+    control_channel control_;
     roll_call_locator locator_;
     roll_caller caller_;
     refusal_cache refusals_;

@@ -13,89 +13,94 @@ namespace taskwire::tools::stats {
 namespace {
 
 /// Workers that poll a queue would notice if it had no leader.
-bool is_vouched_for(const queue_status& of) {
-    return !of.workers.empty() && std::ranges::none_of(of.workers, [](const worker_report& each) {
-        return each.is_queue_unavailable ||
-               (each.consumers > 0 && each.running + each.prefetched == 0);
-    });
+bool is_vouched_for(const queue_status& status) {
+    return !status.workers.empty() &&
+           std::ranges::none_of(status.workers, [](const worker_report& each) {
+               return each.is_queue_unavailable ||
+                      (each.consumers > 0 && each.running + each.prefetched == 0);
+           });
 }
 
 } // namespace
 
-asio::awaitable<void> status_reader::count_ready_tasks(queue_status& of, rigor how) {
-    of.state = queue_state::available;
-    of.problem.reset();
-    of.ready = of.consumers = std::nullopt;
-    refusals_.suspect(of.queue); // the user expects it to exist
-    if (!of.workers.empty() && histories_[of.queue].names < name_source::workers)
-        refusals_.erase(of.queue); // the first worker has created it
-    const bool needs_proof = how == rigor::usual ? !is_vouched_for(of) : how != rigor::light;
+asio::awaitable<void> status_reader::count_ready_tasks(queue_status& status, rigor effort) {
+    status.state = queue_state::available;
+    status.problem.reset();
+    status.ready = status.consumers = std::nullopt;
+    refusals_.suspect(status.queue); // the user expects it to exist
+    if (!status.workers.empty() && histories_[status.queue].names < name_source::workers)
+        refusals_.erase(status.queue); // the first worker has created it
+    const bool needs_proof =
+        effort == rigor::usual ? !is_vouched_for(status) : effort != rigor::light;
     try {
-        const queue_answer answer = co_await ask_for(of.queue, needs_proof);
+        const queue_answer answer = co_await ask_for(status.queue, needs_proof);
         if (const auto* counts = std::get_if<queue_counts>(&answer)) {
-            of.ready = counts->ready;
-            of.consumers = counts->consumers;
+            status.ready = counts->ready;
+            status.consumers = counts->consumers;
         } else if (const auto* none = std::get_if<no_count>(&answer)) {
-            of.state = queue_state::unavailable;
-            of.problem = {none->why, {}, exit_code::unavailable};
+            status.state = queue_state::unavailable;
+            status.problem = {none->why, {}, exit_code::unavailable};
         } else {
-            of.state = queue_state::missing;
-            of.problem = missing_queue(of.queue);
+            status.state = queue_state::missing;
+            status.problem = missing_queue(status.queue);
         }
     } catch (const error& fault) {
         const bool is_refused = fault.code() == reply_code::access_refused;
-        of.state = is_refused ? queue_state::forbidden : queue_state::unavailable;
-        of.problem = advise_on(fault, of.queue);
+        status.state = is_refused ? queue_state::forbidden : queue_state::unavailable;
+        status.problem = advise_on(fault, status.queue);
     }
 }
 
 /// The lease of a running task is left out. A consumer that has not answered may own any lease.
-std::set<std::string> status_reader::timer_queues_of(const queue_status& of, bool guesses) {
+std::set<std::string> status_reader::timer_queues_of(const queue_status& status, bool guesses) {
     std::vector<std::chrono::milliseconds> delays = options_.retries.times;
     if (guesses)
         std::ranges::copy(round_delays(), std::back_inserter(delays));
-    std::set<std::string> result = histories_[of.queue].timer_queues;
-    result.merge(listing_.timer_queues_of(of.queue));
-    for (const std::string& name : retry_queues_of(of.queue, delays, version_))
+    std::set<std::string> result = histories_[status.queue].timer_queues;
+    result.merge(listing_.timer_queues_of(status.queue));
+    for (const std::string& name : retry_queues_of(status.queue, delays, version_))
         result.insert(name);
-    std::erase_if(result, [&of](const std::string& name) {
+    std::erase_if(result, [&status](const std::string& name) {
         const auto is_renewing = [&name](const worker_report& each) {
             return each.running > 0 && std::ranges::count(each.lease_queues, name) > 0;
         };
-        return is_lease_of(of.queue, name) && (!of.silent_workers || of.unexplained_count() > 0 ||
-                                               std::ranges::any_of(of.workers, is_renewing));
+        return is_lease_of(status.queue, name) &&
+               (!status.silent_workers || status.unexplained_count() > 0 ||
+                std::ranges::any_of(status.workers, is_renewing));
     });
     return result;
 }
 
-asio::awaitable<void> status_reader::count_other_tasks(queue_status& of, rigor how) {
+asio::awaitable<void> status_reader::count_other_tasks(queue_status& status, rigor effort) {
     // Tasks arrive in these queues all the time while somebody works.
-    const bool is_quiet = of.consumers == 0U && of.workers.empty();
-    const bool needs_proof = how == rigor::usual ? is_quiet : how != rigor::light;
-    history& known = histories_[of.queue];
-    known.failed_queues.insert(failed_queue_for(of.queue));
+    const bool is_quiet = status.consumers == 0U && status.workers.empty();
+    const bool needs_proof = effort == rigor::usual ? is_quiet : effort != rigor::light;
+    history& known = histories_[status.queue];
+    known.failed_queues.insert(failed_queue_for(status.queue));
     const bool guesses =
-        !api_ && (options_.tries_round_delays || (how >= rigor::proven && !known.has_guessed));
-    const std::set<std::string> timers = timer_queues_of(of, guesses);
+        !api_ && (options_.tries_round_delays || (effort >= rigor::proven && !known.has_guessed));
+    const std::set<std::string> timers = timer_queues_of(status, guesses);
     std::set<std::string> all = known.failed_queues;
     all.insert(timers.begin(), timers.end());
     co_await ask_ahead(all, needs_proof);
-    of.failed = co_await count_all(known.failed_queues, needs_proof, of, of.failed_queues);
-    of.waiting = co_await count_all(timers, needs_proof, of, of.retry_queues);
-    for (const auto& each : of.retry_queues)
+    status.failed =
+        co_await count_all(known.failed_queues, needs_proof, status, status.failed_queues);
+    status.waiting = co_await count_all(timers, needs_proof, status, status.retry_queues);
+    for (const auto& each : status.retry_queues)
         known.timer_queues.insert(each.first);
-    if (guesses && of.waiting) {
+    if (guesses && status.waiting) {
         // Only an exhaustive read asks again for the queues that the first guess has not found.
-        known.has_guessed = std::exchange(known.is_first_guess, false) || how == rigor::exhaustive;
+        known.has_guessed =
+            std::exchange(known.is_first_guess, false) || effort == rigor::exhaustive;
         known.names = std::max(known.names, name_source::round_delays);
     }
-    if (of.workers.empty() && (of.ready > 0U || of.waiting > 0U))
+    if (status.workers.empty() && (status.ready > 0U || status.waiting > 0U))
         known.has_guessed = false; // a worker can come and go between two reads
-    of.names = api_ ? name_source::listing : known.names;
+    status.names = api_ ? name_source::listing : known.names;
 }
 
 asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bool needs_proof,
-                                                queue_status& of, queue_lengths& found) {
+                                                queue_status& status, queue_lengths& found) {
     std::uint64_t total = 0;
     for (const std::string& name : queues) {
         queue_answer answer;
@@ -105,7 +110,7 @@ asio::awaitable<count> status_reader::count_all(std::set<std::string> queues, bo
             answer = no_count{advise_on(fault, name).problem};
         }
         if (const auto* none = std::get_if<no_count>(&answer)) {
-            of.add_note(none->why);
+            status.add_note(none->why);
             co_return std::nullopt;
         }
         if (const auto* counts = std::get_if<queue_counts>(&answer)) {
@@ -135,7 +140,7 @@ asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, boo
         if (!seen_queues_.contains(name))
             unknown.push_back(name);
     }
-    queue_answers found = co_await survey_side_by_side(by_, unknown, needs_proof);
+    queue_answers found = co_await survey_side_by_side(control_, unknown, needs_proof);
     answers_.merge(found);
 }
 
@@ -149,9 +154,9 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
         if (answers_.contains(queue))
             answer = answers_.extract(queue).mapped();
         else if (needs_proof)
-            answer = co_await survey(by_, queue);
+            answer = co_await survey(control_, queue);
         else {
-            const auto counts = co_await read_counts(by_, queue);
+            const auto counts = co_await read_counts(control_, queue);
             if (counts)
                 answer = *counts;
         }

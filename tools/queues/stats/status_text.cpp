@@ -26,10 +26,10 @@ std::string_view name_of(queue_state state) {
     return "forbidden";
 }
 
-std::string spell_state(const queue_status& of) {
-    if (of.state != queue_state::available)
-        return std::string(name_of(of.state));
-    return !of.is_paused ? "?" : *of.is_paused ? "paused" : "active";
+std::string spell_state(const queue_status& status) {
+    if (status.state != queue_state::available)
+        return std::string(name_of(status.state));
+    return !status.is_paused ? "?" : *status.is_paused ? "paused" : "active";
 }
 
 /// Of a number that those who have not answered may raise.
@@ -92,18 +92,18 @@ std::vector<std::string> worker_lines(const std::vector<queue_status>& queues) {
     return align_rows(rows, names_queues ? "<<<>>>>><" : "<<>>>>><");
 }
 
-std::vector<std::string> remarks_on(const queue_status& of) {
+std::vector<std::string> remarks_on(const queue_status& status) {
     std::vector<std::string> result;
-    const auto add = [&](const std::string& text) { result.push_back(of.queue + ": " + text); };
-    if (const std::uint64_t held = of.sum(&worker_report::prefetched); held > 0)
+    const auto add = [&](const std::string& text) { result.push_back(status.queue + ": " + text); };
+    if (const std::uint64_t held = status.sum(&worker_report::prefetched); held > 0)
         add(fmt::format("workers hold {} that they have not started", count_of(held, "more task")));
-    if (const std::uint64_t silent = of.silent_workers.value_or(0); silent > 0)
+    if (const std::uint64_t silent = status.silent_workers.value_or(0); silent > 0)
         add(fmt::format("{} did not answer in time", count_of(silent, "worker")));
-    if (const std::uint64_t others = of.other_consumers().value_or(0); others > 0)
+    if (const std::uint64_t others = status.other_consumers().value_or(0); others > 0)
         add(fmt::format("no answer accounts for {}, such as older workers, other clients or those "
                         "of a dead node",
                         count_of(others, "consumer")));
-    for (const std::string& each : of.notes)
+    for (const std::string& each : status.notes)
         add(each);
     return result;
 }
@@ -117,18 +117,18 @@ std::string describe_unchecked(const std::vector<queue_status>& queues) {
                        first->names == name_source::options ? "non-default" : "unusual");
 }
 
-std::string describe_held_tasks(const queue_status& of) {
-    const std::uint64_t running = of.sum(&worker_report::running);
-    const std::uint64_t unstarted = of.sum(&worker_report::prefetched);
-    const bool has_others = of.other_consumers() > 0U || of.silent_workers > 0U;
+std::string describe_held_tasks(const queue_status& status) {
+    const std::uint64_t running = status.sum(&worker_report::running);
+    const std::uint64_t unstarted = status.sum(&worker_report::prefetched);
+    const bool has_others = status.other_consumers() > 0U || status.silent_workers > 0U;
     if (running + unstarted == 0)
         return has_others
                    ? fmt::format("consumers that did not answer may still hold tasks of '{}'",
-                                 of.queue)
+                                 status.queue)
                    : "";
     return fmt::format("workers still hold {}{} of '{}': {} running, {} not started",
                        has_others ? "at least " : "", count_of(running + unstarted, "task"),
-                       of.queue, running, unstarted);
+                       status.queue, running, unstarted);
 }
 
 std::string render_text(const std::vector<queue_status>& queues) {
@@ -144,24 +144,24 @@ std::string render_text(const std::vector<queue_status>& queues) {
     return result;
 }
 
-std::string render_json(const queue_status& of) {
+std::string render_json(const queue_status& status) {
     using object = nlohmann::ordered_json;
     const auto or_null = [](const auto& value) { return value ? object(*value) : object(); };
     object workers = object::array();
-    for (const worker_report& each : of.workers)
+    for (const worker_report& each : status.workers)
         workers.push_back(to_json(each));
     std::string line;
-    append_json(line, {{"queue", of.queue},
-                       {"state", name_of(of.state)},
-                       {"ready", or_null(of.ready)},
-                       {"running", or_null(of.total(&worker_report::running))},
-                       {"prefetched", or_null(of.total(&worker_report::prefetched))},
-                       {"waiting", or_null(of.waiting)},
-                       {"failed", or_null(of.failed)},
-                       {"paused", or_null(of.is_paused)},
-                       {"consumers", or_null(of.consumers)},
-                       {"other_consumers", or_null(of.other_consumers())},
-                       {"silent_workers", or_null(of.silent_workers)},
+    append_json(line, {{"queue", status.queue},
+                       {"state", name_of(status.state)},
+                       {"ready", or_null(status.ready)},
+                       {"running", or_null(status.total(&worker_report::running))},
+                       {"prefetched", or_null(status.total(&worker_report::prefetched))},
+                       {"waiting", or_null(status.waiting)},
+                       {"failed", or_null(status.failed)},
+                       {"paused", or_null(status.is_paused)},
+                       {"consumers", or_null(status.consumers)},
+                       {"other_consumers", or_null(status.other_consumers())},
+                       {"silent_workers", or_null(status.silent_workers)},
                        {"workers", std::move(workers)}});
     return line + "\n";
 }

@@ -29,18 +29,18 @@ inline constexpr std::string_view queue_alignments = "<>>>>><";
 std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
 
 /// Sentences about who has not answered, and why counts are unknown.
-std::vector<std::string> remarks_on(const queue_status& of);
+std::vector<std::string> remarks_on(const queue_status& status);
 
 /// One line on what was not checked; "" unless a count is a lower bound for that reason.
 std::string describe_unchecked(const std::vector<queue_status>& queues);
 
 /// A warning about the tasks that a purge or a move cannot reach; "" if there are none.
-std::string describe_held_tasks(const queue_status& of);
+std::string describe_held_tasks(const queue_status& status);
 
 std::string render_text(const std::vector<queue_status>& queues);
 
 /// One line.
-std::string render_json(const queue_status& of);
+std::string render_json(const queue_status& status);
 
 /// "1 task", "2 tasks"
 std::string count_of(std::uint64_t number, std::string_view noun);

@@ -49,8 +49,8 @@ TEST_CASE("round trip: binary properties keep their bytes") {
                                        .message_id = "\x80\x01",
                                        .type = "t\xc3",
                                        .app_id = "\xed\xa0\x80"};
-    line_reader in;
-    const auto& read = in.properties_of(worker_line(sent));
+    line_reader input;
+    const auto& read = input.properties_of(worker_line(sent));
     using all = spec::basic::properties;
     for (const auto text : {&all::content_type, &all::content_encoding, &all::correlation_id,
                             &all::reply_to, &all::message_id, &all::type, &all::app_id})
@@ -85,24 +85,24 @@ TEST_CASE("round trip: every field type keeps its type and value, at any depth")
                        timestamp{1'700'000'000},
                        table{},
                        array{}};
-    line_reader in;
+    line_reader input;
     for (const field_value& value : values.view()) {
         CAPTURE(static_cast<char>(value.kind()));
         array list;
         list.append(value);
         for (const table& sent : {table{{"h", value}}, table{{"h", table{{"list", list}}}}})
-            CHECK((in.headers_of(worker_line({.headers = sent.view()})) == sent));
+            CHECK((input.headers_of(worker_line({.headers = sent.view()})) == sent));
     }
 }
 
 TEST_CASE("round trip: binary and repeated names survive, also through a JSON parser") {
-    line_reader in;
+    line_reader input;
     for (const table& sent :
          {table{{"\x80", "a"}, {"\x81", "b"}}, table{{"n", "a"}, {"n", "b"}},
           table{{"t", table{{"\x80", "a"}, {"\x81", "b"}, {"n", "c"}, {"n", "d"}}}}}) {
         const std::string line = worker_line({.headers = sent.view()});
-        CHECK((in.headers_of(line) == sent));
-        CHECK((in.headers_of(nlohmann::json::parse(line).dump()) == sent));
+        CHECK((input.headers_of(line) == sent));
+        CHECK((input.headers_of(nlohmann::json::parse(line).dump()) == sent));
     }
 }
 
@@ -121,8 +121,8 @@ TEST_CASE("round trip: what a filter changes or removes wins, and the rest keeps
     line["headers"]["deep"]["list"][1] = "two";
     line["headers"]["deep"]["list"].push_back(false);
     line["headers"].erase("removed");
-    line_reader in;
-    const auto& read = in.properties_of(line.dump());
+    line_reader input;
+    const auto& read = input.properties_of(line.dump());
     CHECK((read.message_id == "new" && !read.type));
     const table expected{
         {"added", true},

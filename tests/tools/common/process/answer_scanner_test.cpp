@@ -21,8 +21,8 @@ std::string scan_for_t1(std::string_view stream) {
                         answer->message + "]";
             seen += found.rest;
         };
-        for (std::size_t at = 0; at < stream.size(); at += size)
-            add(scanner.feed(stream.substr(at, size)));
+        for (std::size_t offset = 0; offset < stream.size(); offset += size)
+            add(scanner.feed(stream.substr(offset, size)));
         add(scanner.end());
         first = size == stream.size() ? seen : first;
         CHECK(seen == first);

@@ -24,13 +24,13 @@ TEST_CASE("work is done when three empty samples agree") {
         return later.is_done();
     };
     CHECK(is_done_after([](queue_status&) {}));
-    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].done; }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].retried; }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { ++of.workers[0].prefetched; }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { of.workers[0].id = "another"; }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { of.retry_queues["new"] = 0; }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { of.waiting.reset(); }));
-    CHECK_FALSE(is_done_after([](queue_status& of) { of.silent_workers = 1; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { ++sample.workers[0].done; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { ++sample.workers[0].retried; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { ++sample.workers[0].prefetched; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.workers[0].id = "another"; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.retry_queues["new"] = 0; }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.waiting.reset(); }));
+    CHECK_FALSE(is_done_after([](queue_status& sample) { sample.silent_workers = 1; }));
     CHECK_FALSE(
         is_done_after([](queue_status& sample) { sample.coverage = roll_call_coverage::moving; }));
 }
