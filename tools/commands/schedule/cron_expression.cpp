@@ -182,11 +182,11 @@ recurrence take_recurrence(std::string_view& text, const zone& local) {
         "'{}' is not one of @hourly, @daily, @weekly, @monthly, @yearly and @every TIME", word));
 }
 
-bool may_continue(std::string_view when, const std::string& word) {
-    const std::string first = in_lower_case(take_word(when));
+bool may_continue(std::string_view expression, const std::string& word) {
+    const std::string first = in_lower_case(take_word(expression));
     if (first == "@every") {
         const bool lacks_unit =
-            take_word(when).find_first_not_of("0123456789") == std::string::npos;
+            take_word(expression).find_first_not_of("0123456789") == std::string::npos;
         for (std::string_view units = "seconds secs minutes mins hours hrs days weeks";
              !units.empty();)
             if (take_word(units).starts_with(in_lower_case(word)) && lacks_unit)

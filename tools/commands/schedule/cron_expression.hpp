@@ -13,7 +13,7 @@ namespace taskwire::tools::schedule {
 recurrence take_recurrence(std::string_view& text, const zone& local);
 
 /// True for the last word of `@every 5 minutes`, `@every 1h 30m` and `0 0 12 * * mon`.
-bool may_continue(std::string_view when, const std::string& word);
+bool may_continue(std::string_view expression, const std::string& word);
 
 /// True for a day of week such as `mon#1` or `5L`.
 bool is_nth_weekday(std::string_view word);

@@ -105,12 +105,12 @@ entry parse_line(std::string_view line, const zone& local, std::vector<std::stri
     const std::string_view name = take_entry_name(line);
     std::string_view rest = line;
     take_recurrence(rest, local);
-    const std::string_view when = line.substr(0, line.size() - rest.size());
+    const std::string_view expression = line.substr(0, line.size() - rest.size());
     if (rest.empty() || rest.starts_with('#'))
         throw usage_error("QUEUE is missing: a line is [NAME:] WHEN QUEUE [BODY]");
     const bool is_quoted = rest.find_first_of(quotes) == 0;
     const std::string queue(take_name(rest));
-    if (!is_quoted && (queue == "?" || may_continue(when, queue)))
+    if (!is_quoted && (queue == "?" || may_continue(expression, queue)))
         throw usage_error(
             fmt::format("QUEUE: '{}' looks like a part of WHEN, which has five fields or is like "
                         "@every 1h30m; if it is the queue, put it in quotes",
@@ -121,7 +121,7 @@ entry parse_line(std::string_view line, const zone& local, std::vector<std::stri
             "QUEUE '{}' looks like {}. If it is the queue, put it in quotes", queue, doubt));
     if (rest.ends_with(' ') || rest.ends_with('\t'))
         doubts.emplace_back("BODY ends in a blank, which becomes part of the task");
-    return parse_entry(when, local, queue, rest, name);
+    return parse_entry(expression, local, queue, rest, name);
 }
 
 /// Finds entries that would share their runs. Equal entries are distinct only if both have a name.
@@ -181,9 +181,9 @@ std::string entry::task_id(instant time) const {
 }
 
 void warn_of_quartz(const entry& parsed, std::vector<std::string>& warnings) {
-    const std::string& when = parsed.when_text;
-    const std::string weekdays = when.substr(when.rfind(' ') + 1);
-    if (when.find('?') != std::string::npos && weekdays.find_first_of("1234567") == 0)
+    const std::string& expression = parsed.when_text;
+    const std::string weekdays = expression.substr(expression.rfind(' ') + 1);
+    if (expression.find('?') != std::string::npos && weekdays.find_first_of("1234567") == 0)
         warnings.push_back(fmt::format("day of week: '{}' counts Monday as 1, but Quartz counts "
                                        "Sunday as 1; use names, as in mon-fri or friL",
                                        weekdays));
@@ -196,10 +196,10 @@ void check_scheduled_queue(const std::string& queue) {
                                       short_string_size_max - schedule_queue_of("").size()));
 }
 
-entry parse_entry(std::string_view when, const zone& local, std::string_view queue,
+entry parse_entry(std::string_view expression, const zone& local, std::string_view queue,
                   std::string_view body, std::string_view name) {
     check_entry_name(name);
-    std::string_view rest = when;
+    std::string_view rest = expression;
     entry result{take_recurrence(rest, local), std::string(queue), std::string(body),
                  std::string(name)};
     if (!rest.empty())
@@ -211,9 +211,9 @@ entry parse_entry(std::string_view when, const zone& local, std::string_view que
     result.unnamed_key = short_hash(fmt::format("{}\n{}\n{}", times, queue, body));
     result.key =
         name.empty() ? result.unnamed_key : short_hash(fmt::format("name\n{}\n{}", queue, name));
-    result.when_text = take_word(when);
-    while (!when.empty())
-        result.when_text.append(" ").append(take_word(when));
+    result.when_text = take_word(expression);
+    while (!expression.empty())
+        result.when_text.append(" ").append(take_word(expression));
     return result;
 }
 

@@ -27,7 +27,7 @@ struct entry {
 };
 
 /// An entry from the command line. The caller checks `queue`.
-entry parse_entry(std::string_view when, const zone& local, std::string_view queue,
+entry parse_entry(std::string_view expression, const zone& local, std::string_view queue,
                   std::string_view body, std::string_view name = {});
 
 /// The entries in `text`, as read_text_file() returns it. `local` applies until a CRON_TZ line.

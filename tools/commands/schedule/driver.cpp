@@ -33,15 +33,15 @@ constexpr std::chrono::seconds stop_time_max{5};
 
 } // namespace
 
-driver::driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
-               reporter& log)
+driver::driver(asio::io_context& io, const schedule_options& options,
+               const connect_options& connection, reporter& log)
     : io_(io),
       options_(options),
-      to_(to),
+      connection_(connection),
       log_(log),
       strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      pool_(strand_, to, options.shared.url_file, log),
-      watch_(strand_, log, make_advice_context(log.tool(), to, {}),
+      pool_(strand_, connection, options.shared.url_file, log),
+      watch_(strand_, log, make_advice_context(log.tool(), connection, {}),
              options.shared.reconnect.value_or(reconnect_choice{})),
       run_log_(log, options.logs_json),
       timer_(strand_),
@@ -50,8 +50,8 @@ driver::driver(asio::io_context& io, const schedule_options& options, const conn
     if (const auto& address = options.health_address) {
         try {
             health_.emplace(strand_, *address, std::bind_front(&driver::respond, this));
-        } catch (const std::system_error& why) {
-            throw usage_error(health::explain_listen_error(*address, why),
+        } catch (const std::system_error& fault) {
+            throw usage_error(health::explain_listen_error(*address, fault),
                               exit_code::configuration);
         }
     }
@@ -126,7 +126,7 @@ asio::awaitable<void> driver::connect() {
         options_.shared.reconnect.value_or(reconnect_choice{}).at_most;
     settings.recovery.pause_max = reconnect_pause_max;
     settings.on_event = std::bind_front(&driver::on_connection_event, this);
-    const advice_context context = make_advice_context(log_.tool(), to_, {});
+    const advice_context context = make_advice_context(log_.tool(), connection_, {});
     try {
         const client opened = co_await pool_.open_client(purpose::main, settings);
         if (stop_deadline_)
@@ -134,12 +134,12 @@ asio::awaitable<void> driver::connect() {
         broker_ = opened;
         watch_.on_opened();
         on_connected();
-        const close_reason why = co_await broker_.wait_closed();
+        const close_reason reason = co_await broker_.wait_closed();
         watch_.on_ended();
-        fail(advise(why, context));
-    } catch (const error& why) {
+        fail(advise(reason, context));
+    } catch (const error& fault) {
         if (!stop_deadline_)
-            fail(advise(why, context));
+            fail(advise(fault, context));
     }
 }
 
@@ -169,7 +169,7 @@ void driver::on_connected() {
 void driver::check_channel_limit(const error& fault) {
     const bool is_limit = is_channel_limit(fault) || fault.code() == errc::channels_exhausted;
     if (is_limit && !pool_.make_room(fault) && !has_had_turn_)
-        fail(advise(fault, make_advice_context(log_.tool(), to_, {})));
+        fail(advise(fault, make_advice_context(log_.tool(), connection_, {})));
 }
 
 // --- the clock
@@ -271,9 +271,10 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
         problem = failed.why;
     } catch (const usage_error& mistake) {
         problem = {mistake.what(), {}, exit_code::configuration};
-    } catch (const error& why) {
-        problem = advise(why, make_advice_context(log_.tool(), to_, schedule_queue_of(queue)));
-        check_channel_limit(why);
+    } catch (const error& fault) {
+        problem =
+            advise(fault, make_advice_context(log_.tool(), connection_, schedule_queue_of(queue)));
+        check_channel_limit(fault);
     }
     co_await work.active->close();
     work.not_before = clock::now();
@@ -348,31 +349,31 @@ void driver::report_missing_history(const std::string& queue, const lane& work) 
 }
 
 std::string driver::policy_for(const std::string& state_queue) const {
-    return safe_policy(state_queue, to_.protocol.virtual_host, version_);
+    return safe_policy(state_queue, connection_.protocol.virtual_host, version_);
 }
 
-void driver::on_turn_failed(lane& work, const advice& why) {
-    work.is_unusable = work.is_starting && (why.code == exit_code::configuration ||
-                                            why.code == exit_code::no_permission);
+void driver::on_turn_failed(lane& work, const advice& problem) {
+    work.is_unusable = work.is_starting && (problem.code == exit_code::configuration ||
+                                            problem.code == exit_code::no_permission);
     if (!has_had_turn_ &&
         std::ranges::all_of(lanes_, [](const auto& each) { return each.second.is_unusable; }))
-        return fail(why);
+        return fail(problem);
     work.is_prepared = false;
     work.not_before += work.backoff;
     // The first failure is retried at once and in silence: the connection may be about to end, or
     // the state queue may only need to be declared again.
-    if (work.backoff > 0s && std::exchange(work.problem, why.problem) != why.problem)
-        log_.error(why.problem + "; trying again", why.remedy);
+    if (work.backoff > 0s && std::exchange(work.problem, problem.problem) != problem.problem)
+        log_.error(problem.problem + "; trying again", problem.remedy);
     work.backoff = std::clamp(2 * work.backoff, 1s, backoff_max);
 }
 
 // --- the end
 
-void driver::fail(const advice& why) {
+void driver::fail(const advice& problem) {
     if (stop_deadline_)
         return;
-    log_.error(why.problem, why.remedy);
-    status_ = why.code;
+    log_.error(problem.problem, problem.remedy);
+    status_ = problem.code;
     stop();
 }
 

@@ -20,7 +20,7 @@ namespace taskwire::tools::schedule {
 /// *Lifetimes*: the arguments are borrowed. *Thread safety*: none; everything on the strand.
 class driver {
   public:
-    driver(asio::io_context& io, const schedule_options& options, const connect_options& to,
+    driver(asio::io_context& io, const schedule_options& options, const connect_options& connection,
            reporter& log);
 
     /// Returns the exit status.
@@ -64,9 +64,9 @@ class driver {
     asio::awaitable<std::optional<advice>> publish_due_runs(const std::string& queue, lane& work);
     void report_missing_history(const std::string& queue, const lane& work);
     std::string policy_for(const std::string& state_queue) const;
-    void on_turn_failed(lane& work, const advice& why);
+    void on_turn_failed(lane& work, const advice& problem);
 
-    void fail(const advice& why);
+    void fail(const advice& problem);
     void stop();
     void close();
 
@@ -76,7 +76,7 @@ class driver {
 
     asio::io_context& io_;
     const schedule_options& options_;
-    const connect_options& to_;
+    const connect_options& connection_;
     reporter& log_;
     strand strand_;
     connection_pool pool_;

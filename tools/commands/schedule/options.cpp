@@ -168,10 +168,10 @@ std::optional<std::string> parse_schedule_options(const std::vector<std::string>
             throw usage_error("--from needs --next");
         if (times.from.size() == std::string_view("2027-03-28").size())
             times.from += "T00:00";
-        wall_time from;
-        if (const std::string mistake = parse_time_point(times.from, from); !mistake.empty())
+        wall_time start;
+        if (const std::string mistake = parse_time_point(times.from, start); !mistake.empty())
             throw usage_error("--from: " + mistake);
-        out.from = std::chrono::floor<std::chrono::seconds>(from);
+        out.from = std::chrono::floor<std::chrono::seconds>(start);
     }
     if (out.file.empty())
         out.entries = {parse_operands(line.operands, out)};

@@ -15,22 +15,22 @@ using namespace std::chrono_literals;
 constexpr std::size_t foreign_entry_count_max = 5000;
 
 /// The number of runs in (after, until], but at most `limit` + 1.
-std::size_t count_runs(const recurrence& when, instant after, instant until, std::size_t limit) {
+std::size_t count_runs(const recurrence& rule, instant after, instant until, std::size_t limit) {
     std::size_t count = 0;
-    for (instant run = when.next(after); run <= until && count <= limit; run = when.next(run))
+    for (instant run = rule.next(after); run <= until && count <= limit; run = rule.next(run))
         ++count;
     return count;
 }
 
 /// The last run in (after, until] that `kept` others follow; `after` if there is none. It bisects,
 /// because an outage can have millions of runs.
-instant skip_all_but(std::size_t kept, const recurrence& when, instant after, instant until) {
-    if (count_runs(when, after, until, kept) <= kept)
+instant skip_all_but(std::size_t kept, const recurrence& rule, instant after, instant until) {
+    if (count_runs(rule, after, until, kept) <= kept)
         return after;
     instant last = until;
     while (last - after > 1s) {
         const instant middle = after + (last - after) / 2;
-        (count_runs(when, middle, until, kept) > kept ? after : last) = middle;
+        (count_runs(rule, middle, until, kept) > kept ? after : last) = middle;
     }
     return last;
 }
@@ -69,30 +69,30 @@ void planner::set_entries(const std::vector<entry>& entries, instant now, bool m
                              ? carry_over(previous.extract(known).mapped(), each, now)
                              : cursor{std::make_shared<const entry>(each), now, may_resume});
     }
-    for (const auto& [key, place] : previous)
-        removed_.push_back(place.source);
+    for (const auto& [key, progress] : previous)
+        removed_.push_back(progress.source);
 }
 
-planner::cursor planner::carry_over(cursor place, const entry& edited, instant now) {
-    if (edited.times_hash != place.source->times_hash) {
+planner::cursor planner::carry_over(cursor progress, const entry& edited, instant now) {
+    if (edited.times_hash != progress.source->times_hash) {
         // New times start from now, unless they share a run that is still to be published.
-        const instant owed = place.source->when.next(place.done_until);
+        const instant owed = progress.source->when.next(progress.done_until);
         const bool is_shared = owed <= now && edited.when.next(owed - 1s) == owed;
-        place.done_until = is_shared ? owed - 1s : now;
-        place.may_resume = false;
+        progress.done_until = is_shared ? owed - 1s : now;
+        progress.may_resume = false;
     }
-    if (edited.key != place.source->key || edited.unnamed_key != place.source->unnamed_key)
-        place.is_in_history = false;
-    place.source = std::make_shared<const entry>(edited);
-    place.due_at = edited.when.next(place.done_until); // the zone's rules may have changed
-    return place;
+    if (edited.key != progress.source->key || edited.unnamed_key != progress.source->unnamed_key)
+        progress.is_in_history = false;
+    progress.source = std::make_shared<const entry>(edited);
+    progress.due_at = edited.when.next(progress.done_until); // the zone's rules may have changed
+    return progress;
 }
 
 void planner::on_clock_corrected(std::chrono::seconds change) {
     connected_at_ += change;
-    for (auto& [key, place] : cursors_)
-        if (!place.has_had_turn)
-            place.done_until += change;
+    for (auto& [key, progress] : cursors_)
+        if (!progress.has_had_turn)
+            progress.done_until += change;
 }
 
 bool planner::needs_turn(instant now) const {
@@ -107,34 +107,34 @@ turn_plan planner::plan(history& shared, instant now) {
     turn.removal_count = std::ssize(removed_);
     for (const auto& each : removed_)
         entry_history(shared, *each, now).on_removed();
-    for (auto& [key, place] : cursors_) {
-        if (!place.needs_turn(now))
+    for (auto& [key, progress] : cursors_) {
+        if (!progress.needs_turn(now))
             continue;
-        entry_history past(shared, *place.source, now);
+        entry_history past(shared, *progress.source, now);
         turn.other_clock = std::max(turn.other_clock, past.other_clock());
-        turn.entries.push_back(plan_entry(place, past, now));
+        turn.entries.push_back(plan_entry(progress, past, now));
     }
     return turn;
 }
 
-entry_plan planner::plan_entry(cursor& place, entry_history& past, instant now) const {
-    if (place.has_clock_gone_back(now))
-        place = {place.source, now, true};
-    const recurrence& when = place.source->when;
-    const instant missed_until = std::max({place.done_until, connected_at_, now - lateness_max});
-    if (!place.is_in_history)
-        past.on_loaded(place.done_until);
+entry_plan planner::plan_entry(cursor& progress, entry_history& past, instant now) const {
+    if (progress.has_clock_gone_back(now))
+        progress = {progress.source, now, true};
+    const recurrence& rule = progress.source->when;
+    const instant missed_until = std::max({progress.done_until, connected_at_, now - lateness_max});
+    if (!progress.is_in_history)
+        past.on_loaded(progress.done_until);
     const std::optional<instant> end = past.end(missed_until);
-    const instant from =
-        place.may_resume && end ? std::min(*end, place.done_until) : place.done_until;
-    const instant start = skip_all_but(catch_up_, when, from, missed_until);
+    const instant resume_point =
+        progress.may_resume && end ? std::min(*end, progress.done_until) : progress.done_until;
+    const instant start = skip_all_but(catch_up_, rule, resume_point, missed_until);
 
-    entry_plan result{place.source};
-    const instant handled = std::max(from, end.value_or(from));
-    if (const std::size_t count = count_runs(when, handled, start, catch_up_max); count > 0)
-        result.skipped = {when.next(handled), start, count};
+    entry_plan result{progress.source};
+    const instant handled = std::max(resume_point, end.value_or(resume_point));
+    if (const std::size_t count = count_runs(rule, handled, start, catch_up_max); count > 0)
+        result.skipped = {rule.next(handled), start, count};
     past.on_turn(start);
-    for (instant run = when.next(start); run <= now; run = when.next(run))
+    for (instant run = rule.next(start); run <= now; run = rule.next(run))
         if (past.is_published(run))
             past.add_run(run); // another form of the entry may have published it
         else
@@ -152,15 +152,15 @@ void planner::record(const turn_plan& turn, history& shared) const {
 
 /// An entry that this scheduler lacks may be obsolete, or may belong to another scheduler.
 void planner::forget_oldest_entries(history& shared) const {
-    std::set<std::string> own;
-    for (const auto& [key, place] : cursors_)
-        own.insert({key, place.source->unnamed_key});
-    std::multimap<instant, std::string> foreign;
+    std::set<std::string> own_keys;
+    for (const auto& [key, progress] : cursors_)
+        own_keys.insert({key, progress.source->unnamed_key});
+    std::multimap<instant, std::string> foreign_keys;
     for (const auto& [key, ranges] : shared.ranges)
-        if (!own.contains(key.substr(0, key.find('.'))))
-            foreign.emplace(ranges.back().until, key);
-    for (; foreign.size() > foreign_entry_count_max; foreign.erase(foreign.begin()))
-        shared.ranges.erase(foreign.begin()->second);
+        if (!own_keys.contains(key.substr(0, key.find('.'))))
+            foreign_keys.emplace(ranges.back().until, key);
+    for (; foreign_keys.size() > foreign_entry_count_max; foreign_keys.erase(foreign_keys.begin()))
+        shared.ranges.erase(foreign_keys.begin()->second);
 }
 
 void planner::commit(const turn_plan& turn) {
@@ -169,13 +169,13 @@ void planner::commit(const turn_plan& turn) {
         const auto found = cursors_.find(each.source->key);
         if (found == cursors_.end() || found->second.source != each.source)
             continue; // it was reloaded; the next turn finds these runs in the history
-        cursor& place = found->second;
+        cursor& progress = found->second;
         const bool is_complete = each.confirmed == each.runs.size();
-        place.done_until = is_complete ? turn.now : each.runs[each.confirmed] - 1s;
-        place.may_resume = false;
-        place.has_had_turn = true;
-        place.is_in_history = true;
-        place.due_at = each.source->when.next(place.done_until);
+        progress.done_until = is_complete ? turn.now : each.runs[each.confirmed] - 1s;
+        progress.may_resume = false;
+        progress.has_had_turn = true;
+        progress.is_in_history = true;
+        progress.due_at = each.source->when.next(progress.done_until);
     }
 }
 

@@ -83,8 +83,8 @@ class planner {
         }
     };
 
-    static cursor carry_over(cursor place, const entry& edited, instant now);
-    entry_plan plan_entry(cursor& place, entry_history& past, instant now) const;
+    static cursor carry_over(cursor progress, const entry& edited, instant now);
+    entry_plan plan_entry(cursor& progress, entry_history& past, instant now) const;
     void forget_oldest_entries(history& shared) const;
 
     std::size_t catch_up_;

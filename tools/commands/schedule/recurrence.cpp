@@ -54,21 +54,22 @@ instant next_fixed_time(const cron_pattern& pattern, const zone& local, instant 
     if (const auto change = local.first_change(after - 24h, after))
         reached = std::max(reached, *change - 1s + local.offset_at(*change - 1s));
     const instant match = first_match(pattern, reached + 1s);
-    instant from = std::max(after, match - 24h);
-    while (const auto change = local.first_change(from, match - local.offset_at(from)))
-        from = *change;
-    return std::max(from, match - local.offset_at(from));
+    instant search_start = std::max(after, match - 24h);
+    while (const auto change =
+               local.first_change(search_start, match - local.offset_at(search_start)))
+        search_start = *change;
+    return std::max(search_start, match - local.offset_at(search_start));
 }
 
 /// The next moment at which the local clock shows a match.
 instant next_wildcard_time(const cron_pattern& pattern, const zone& local, instant after) {
-    for (instant from = after + 1s; from < after + calendar_cycle;) {
-        const std::chrono::seconds offset = local.offset_at(from);
-        const instant candidate = first_match(pattern, from + offset) - offset;
-        const auto change = local.first_change(from, candidate);
+    for (instant search_start = after + 1s; search_start < after + calendar_cycle;) {
+        const std::chrono::seconds offset = local.offset_at(search_start);
+        const instant candidate = first_match(pattern, search_start + offset) - offset;
+        const auto change = local.first_change(search_start, candidate);
         if (!change)
             return candidate;
-        from = *change;
+        search_start = *change;
     }
     return instant::max();
 }

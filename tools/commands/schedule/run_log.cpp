@@ -74,11 +74,11 @@ void run_log::log_skipped(const entry& source, const skipped_runs& runs) {
     const std::string first = format_utc(runs.first);
     const std::string last = format_utc(runs.last);
     const bool is_counted = runs.count <= catch_up_max;
-    const std::string which =
+    const std::string summary =
         runs.count == 1 ? "1 missed run, at " + first
                         : fmt::format("{}{} missed runs, from {} to {}", is_counted ? "" : "over ",
                                       std::min(runs.count, catch_up_max), first, last);
-    const std::string text = fmt::format("{}: skipped {}; see --catch-up", source.label(), which);
+    const std::string text = fmt::format("{}: skipped {}; see --catch-up", source.label(), summary);
     if (!is_json_)
         log_.warning(text);
     else if (log_.verbosity() >= 0)

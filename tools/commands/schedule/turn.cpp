@@ -92,9 +92,9 @@ asio::awaitable<void> turn::declare_state_queue(bool exists) {
         const std::string difference = co_await declare_schedule_queue(broker_, queue_, version);
         if (!difference.empty())
             throw foreign_queue_error(state_queue_, difference);
-    } catch (const error& why) {
+    } catch (const error& fault) {
         // Without the configure permission, an existing queue is used as it is.
-        if (why.code() != reply_code::access_refused || !exists)
+        if (fault.code() != reply_code::access_refused || !exists)
             throw;
     }
 }

@@ -50,11 +50,11 @@ std::string bounded_text(const nlohmann::json& value) {
 /// Removes colours and cursor movements. Source: ECMA-48, 5.4.
 std::string without_control_sequences(std::string_view text) {
     std::string result;
-    for (std::size_t at = 0; at < text.size(); ++at)
-        if (text.substr(at).starts_with("\x1b["))
-            at = std::min(text.find_first_not_of("0123456789:;?", at + 2), text.size());
+    for (std::size_t position = 0; position < text.size(); ++position)
+        if (text.substr(position).starts_with("\x1b["))
+            position = std::min(text.find_first_not_of("0123456789:;?", position + 2), text.size());
         else
-            result += text[at] == '\t' ? ' ' : text[at];
+            result += text[position] == '\t' ? ' ' : text[position];
     return result;
 }
 

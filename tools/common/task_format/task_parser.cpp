@@ -90,11 +90,11 @@ std::optional<retry_queue_exit> retry_queue_exit_of(const delivery& task) {
     const table_view last = last_death(task.headers()).value_or(table_view{});
     const auto queue = last.find("queue");
     const auto time = last.find("time");
-    const auto at = time ? time->as_timestamp() : std::nullopt;
-    if (!queue || !at || at->seconds > header_ms_max / 1000)
+    const auto timestamp = time ? time->as_timestamp() : std::nullopt;
+    if (!queue || !timestamp || timestamp->seconds > header_ms_max / 1000)
         return std::nullopt;
     return retry_queue_exit{time_of_retry_queue(queue->as_string().value_or("")),
-                            std::chrono::seconds(at->seconds)};
+                            std::chrono::seconds(timestamp->seconds)};
 }
 
 } // namespace

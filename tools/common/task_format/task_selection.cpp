@@ -21,16 +21,16 @@ constexpr std::size_t tag_count_max = 100;
 std::vector<std::string> split_at_wildcards(std::string_view pattern) {
     const bool is_anchored = pattern.starts_with('^');
     std::vector<std::string> parts(is_anchored ? 1 : 2);
-    for (std::size_t at = is_anchored ? 1 : 0; at < pattern.size(); ++at) {
-        const std::string_view next = pattern.substr(at + 1, 1);
-        if (pattern[at] == '$' && next.empty())
+    for (std::size_t position = is_anchored ? 1 : 0; position < pattern.size(); ++position) {
+        const std::string_view next = pattern.substr(position + 1, 1);
+        if (pattern[position] == '$' && next.empty())
             return parts;
-        if (pattern[at] == '*')
+        if (pattern[position] == '*')
             parts.emplace_back();
-        else if (pattern[at] == '\\' && next.find_first_of("*^$") == 0)
-            parts.back() += pattern[++at];
+        else if (pattern[position] == '\\' && next.find_first_of("*^$") == 0)
+            parts.back() += pattern[++position];
         else
-            parts.back() += pattern[at];
+            parts.back() += pattern[position];
     }
     parts.emplace_back();
     return parts;

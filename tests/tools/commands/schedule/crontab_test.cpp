@@ -8,14 +8,14 @@ namespace taskwire::tools::schedule {
 namespace {
 
 /// Each of `times` after the first must be the next run after the one before it. All are in UTC.
-void check_runs(const std::string& when, const char* zone_name,
+void check_runs(const std::string& expression, const char* zone_name,
                 const std::vector<std::string>& times) {
-    CAPTURE(when);
-    const recurrence rule = parse_entry(when, zone::named(zone_name), "q", "").when;
+    CAPTURE(expression);
+    const recurrence rule = parse_entry(expression, zone::named(zone_name), "q", "").when;
     for (std::size_t index = 1; index < times.size(); ++index) {
-        wall_time from;
-        REQUIRE(parse_time_point(times[index - 1] + "Z", from).empty());
-        const instant next = rule.next(std::chrono::floor<std::chrono::seconds>(from));
+        wall_time start;
+        REQUIRE(parse_time_point(times[index - 1] + "Z", start).empty());
+        const instant next = rule.next(std::chrono::floor<std::chrono::seconds>(start));
         CHECK(format_utc(next) == times[index] + ":00Z");
     }
 }

@@ -8,15 +8,15 @@ TEST_CASE("a task's own headers hide common ones, in linear time") {
     // Quadratic code would need minutes here.
     constexpr int count = 100'000;
     task_properties common;
-    taskwire::table own;
+    taskwire::table own_headers;
     for (int i = 0; i < count; ++i) {
         common.headers.emplace_back(std::to_string(2 * i), "common");
-        own.append(std::to_string(i), "own");
+        own_headers.append(std::to_string(i), "own");
     }
     property_builder builder(common);
     builder.make("id", 0, {});
     const auto headers =
-        builder.overlay({.headers = own.view()}).headers.value_or(taskwire::table_view{});
+        builder.overlay({.headers = own_headers.view()}).headers.value_or(taskwire::table_view{});
     CHECK(std::distance(headers.begin(), headers.end()) == count + count / 2);
     CHECK(headers.find("2")->as_string() == "own");
     CHECK(headers.find("100000")->as_string() == "common");
@@ -40,9 +40,9 @@ TEST_CASE("properties of a task") {
     CHECK((*plain.headers->find("CC")->as_array()->begin()).as_string() == "c1");
     CHECK_FALSE(plain.headers->find("BCC").has_value());
     CHECK_FALSE(plain.headers->find("filename").has_value());
-    const auto& of_file = builder.make("id-2", 1'700'000'000, "d/f.txt");
-    CHECK(of_file.headers->find("k")->as_string() == "v");
-    CHECK(of_file.headers->find("filename")->as_string() == "d/f.txt");
+    const auto& file_properties = builder.make("id-2", 1'700'000'000, "d/f.txt");
+    CHECK(file_properties.headers->find("k")->as_string() == "v");
+    CHECK(file_properties.headers->find("filename")->as_string() == "d/f.txt");
 
     CHECK(property_builder({}).describe_largest_header().empty());
     common.headers.emplace_back("big", std::string(9'000, 'x'));

@@ -26,12 +26,12 @@ class action_queue {
         return std::nullopt;
     }
 
-    void wake_at(time_point when) { deadline_ = std::min(deadline_, when); }
+    void wake_at(time_point due_at) { deadline_ = std::min(deadline_, due_at); }
     /// True if that time has come. If not, the scheduler is woken then.
-    bool is_due(time_point when, time_point now) {
-        if (when > now)
-            wake_at(when);
-        return when <= now;
+    bool is_due(time_point due_at, time_point now) {
+        if (due_at > now)
+            wake_at(due_at);
+        return due_at <= now;
     }
     /// Every pending timer must then be set again.
     void clear_deadline() { deadline_ = never; }

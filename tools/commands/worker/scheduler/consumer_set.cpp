@@ -28,8 +28,9 @@ consumer_set::consumer_set(const scheduler_options& options, action_queue& actio
 }
 
 std::optional<std::size_t> consumer_set::on_delivery(std::size_t consumer) {
-    consumer_state& from = consumers_[consumer];
-    return ++from.unsettled > from.prefetch ? std::nullopt : std::optional(from.credit());
+    consumer_state& receiver = consumers_[consumer];
+    return ++receiver.unsettled > receiver.prefetch ? std::nullopt
+                                                    : std::optional(receiver.credit());
 }
 
 void consumer_set::on_settling(std::size_t consumer) {
@@ -56,44 +57,44 @@ bool consumer_set::on_settlements_sent() {
 }
 
 void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_connected) {
-    const queue_state& of = queues_[queue];
-    const queue_capacity& own = room.queues[queue];
-    assert(consumers_of(of.access).count <= of.count);
+    const queue_state& group = queues_[queue];
+    const queue_capacity& queue_room = room.queues[queue];
+    assert(consumers_of(group.access).count <= group.count);
     // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
-    const std::uint64_t taken = own.held + own.incoming;
-    const std::uint64_t free_count =
-        saturating_sub(std::min(room.run_limit, own.run_limit), batches_for(taken, own.batch_size));
-    std::uint64_t left =
-        std::min(free_count * own.batch_size, saturating_sub(room.task_limit, taken));
+    const std::uint64_t taken = queue_room.held + queue_room.incoming;
+    const std::uint64_t free_count = saturating_sub(std::min(room.run_limit, queue_room.run_limit),
+                                                    batches_for(taken, queue_room.batch_size));
+    std::uint64_t credit_left =
+        std::min(free_count * queue_room.batch_size, saturating_sub(room.task_limit, taken));
     // Credit that the broker already has comes first, because it is not safe to withdraw.
     for (const bool is_full : {false, true}) {
-        for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+        for (std::size_t number = group.first; number < group.first + group.count; ++number) {
             const consumer_state& each = consumers_[number];
             if (!each.is_listening() || each.is_full() != is_full)
                 continue;
-            const bool is_surplus = left == 0 && (is_full || own.is_halted);
+            const bool is_surplus = credit_left == 0 && (is_full || queue_room.is_halted);
             const bool is_outdated =
                 (is_full || number == doubled_) && each.prefetch != prefetch_of(number);
             if (!is_usable(number) || is_outdated || (is_surplus && !must_stay(number, room)))
                 cancel(number, room);
             else
-                left = saturating_sub(left, each.credit());
+                credit_left = saturating_sub(credit_left, each.credit());
         }
     }
-    for (std::size_t number = of.first; number < of.first + of.count; ++number) {
+    for (std::size_t number = group.first; number < group.first + group.count; ++number) {
         consumer_state& each = consumers_[number];
         // Its next delivery proves to task_history that the broker has its earlier settlements.
         const bool is_free =
             each.phase == consumer_phase::idle && each.unsettled + each.settling == 0;
         if (!is_free || !is_connected || !is_usable(number))
             continue;
-        if (left == 0 && !must_stay(number, room))
+        if (credit_left == 0 && !must_stay(number, room))
             return;
         each.phase = consumer_phase::subscribed;
         each.prefetch = prefetch_of(number);
-        each.expects_deliveries = options_.prefetches() ||
-                                  (options_.has_several_queues() && pin_of(of.access) == nullptr);
-        left = saturating_sub(left, each.prefetch);
+        each.expects_deliveries = options_.prefetches() || (options_.has_several_queues() &&
+                                                            pin_of(group.access) == nullptr);
+        credit_left = saturating_sub(credit_left, each.prefetch);
         actions_.push(action::subscribe{number, queue, each.prefetch});
     }
 }
@@ -107,9 +108,10 @@ void consumer_set::cancel(std::size_t consumer, const capacity& room) {
 }
 
 bool consumer_set::is_usable(std::size_t consumer) const {
-    const queue_state& of = queues_[consumers_[consumer].queue];
-    const bool is_lent = is_lending_ && (consumer != of.first || !is_pinned(of.access, false));
-    return consumer - of.first < usable_count(consumers_[consumer].queue) && !is_lent;
+    const queue_state& group = queues_[consumers_[consumer].queue];
+    const bool is_lent =
+        is_lending_ && (consumer != group.first || !is_pinned(group.access, false));
+    return consumer - group.first < usable_count(consumers_[consumer].queue) && !is_lent;
 }
 
 bool consumer_set::spare_one(bool may_cost_slot) {
@@ -136,22 +138,22 @@ std::size_t consumer_set::prefetch_of(std::size_t consumer) const {
 }
 
 bool consumer_set::must_stay(std::size_t consumer, const capacity& room) const {
-    const consumer_state& own = consumers_[consumer];
-    const queue_state& of = queues_[own.queue];
+    const consumer_state& candidate = consumers_[consumer];
+    const queue_state& group = queues_[candidate.queue];
     if (room.is_draining) {
-        return is_single_active(of.access) && own.phase == consumer_phase::subscribed &&
-               room.queues[own.queue].running > 0;
+        return is_single_active(group.access) && candidate.phase == consumer_phase::subscribed &&
+               room.queues[candidate.queue].running > 0;
     }
-    const auto is_other = [&own](const consumer_state& each) {
-        return &each != &own && each.phase == consumer_phase::subscribed;
+    const auto is_other = [&candidate](const consumer_state& each) {
+        return &each != &candidate && each.phase == consumer_phase::subscribed;
     };
-    return is_pinned(of.access, room.has_lease) &&
-           std::ranges::none_of(std::span(consumers_).subspan(of.first, of.count), is_other);
+    return is_pinned(group.access, room.has_lease) &&
+           std::ranges::none_of(std::span(consumers_).subspan(group.first, group.count), is_other);
 }
 
 bool consumer_set::is_listening(std::size_t queue) const {
-    const queue_state& of = queues_[queue];
-    return std::ranges::any_of(std::span(consumers_).subspan(of.first, of.count),
+    const queue_state& group = queues_[queue];
+    return std::ranges::any_of(std::span(consumers_).subspan(group.first, group.count),
                                &consumer_state::is_listening);
 }
 
@@ -167,14 +169,14 @@ bool consumer_set::is_quiet(const capacity& room) const {
 
 bool consumer_set::is_halting(const capacity& room) const {
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
-        const queue_capacity& own = room.queues[queue];
-        const queue_state& of = queues_[queue];
-        for (std::size_t number = of.first; own.is_halted && number < of.first + of.count;
-             ++number) {
+        const queue_capacity& queue_room = room.queues[queue];
+        const queue_state& group = queues_[queue];
+        for (std::size_t number = group.first;
+             queue_room.is_halted && number < group.first + group.count; ++number) {
             const consumer_state& each = consumers_[number];
-            const bool must_end = (room.is_draining || own.is_paused) && each.is_listening() &&
-                                  !must_stay(number, room);
-            if ((each.expects_deliveries || own.is_paused) &&
+            const bool must_end = (room.is_draining || queue_room.is_paused) &&
+                                  each.is_listening() && !must_stay(number, room);
+            if ((each.expects_deliveries || queue_room.is_paused) &&
                 (must_end || each.phase == consumer_phase::cancelling))
                 return true;
         }

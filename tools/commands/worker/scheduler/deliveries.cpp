@@ -6,37 +6,37 @@
 
 namespace taskwire::tools::scheduling {
 
-delivery_number scheduler::on_delivery(const origin& from, task_facts facts, time_point now) {
+delivery_number scheduler::on_delivery(const origin& source, task_facts facts, time_point now) {
     now_ = now;
     const delivery_number number = ++last_number_;
-    const claim by{.delivery = number,
-                   .from = from,
-                   .renew_at = now + options_.ack_deadline * 4 / 5,
-                   .is_extendable = facts.extends_timeout};
+    const claim task_claim{.delivery = number,
+                           .from = source,
+                           .renew_at = now + options_.ack_deadline * 4 / 5,
+                           .is_extendable = facts.extends_timeout};
     task& added = tasks_.try_emplace(tasks_.end(), number)->second;
     added.number = number;
     added.facts = std::move(facts);
-    added.facts.identity.queue = from.queue;
-    added.claim = by;
-    ++queues_[from.queue].delayed_count; // its first state
-    queues_[from.queue].splits.on_delivery(now);
-    poller_.on_delivery(from, now);
+    added.facts.identity.queue = source.queue;
+    added.claim = task_claim;
+    ++queues_[source.queue].delayed_count; // its first state
+    queues_[source.queue].splits.on_delivery(now);
+    poller_.on_delivery(source, now);
     const std::optional<std::size_t> credit =
-        from.consumer ? consumers_.on_delivery(*from.consumer) : unlimited;
+        source.consumer ? consumers_.on_delivery(*source.consumer) : unlimited;
     unacknowledged_.clear();
-    history_.on_delivery(from, credit.value_or(0));
-    const delay_left& left = added.facts.delay;
+    history_.on_delivery(source, credit.value_or(0));
+    const delay_left& time_left = added.facts.delay;
     if (!credit) { // the broker has ignored the prefetch
         added.claim.reset();
-        settle(by, true);
+        settle(task_claim, true);
         remove(added);
-    } else if (left.time.count() > 0 && !added.facts.is_cancelled) {
+    } else if (time_left.time.count() > 0 && !added.facts.is_cancelled) {
         ++delayed_count_;
         if (drain_.is_on) // it goes back to the same queue
-            queues_[from.queue].search.on_miss(now);
-        if (left.may_be_over()) // then it may have started elsewhere
-            added.crashes.count = history_.count_crashes(from.queue, added.facts.marks);
-        delay(added, {.due_at = now + left.time});
+            queues_[source.queue].search.on_miss(now);
+        if (time_left.may_be_over()) // then it may have started elsewhere
+            added.crashes.count = history_.count_crashes(source.queue, added.facts.marks);
+        delay(added, {.due_at = now + time_left.time});
     } else {
         admit(added);
     }
@@ -46,51 +46,52 @@ delivery_number scheduler::on_delivery(const origin& from, task_facts facts, tim
 
 /// A copy goes to the longest retry queue that returns the task in time. The task spends the last
 /// second in the worker.
-void scheduler::delay(task& which, state::delayed timers) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(timers.due_at - now_);
-    const delay_step next = next_delay_step(std::min(left, which.facts.delay.step_max));
+void scheduler::delay(task& held_task, state::delayed timers) {
+    const auto time_left = std::chrono::ceil<std::chrono::milliseconds>(timers.due_at - now_);
+    const delay_step next = next_delay_step(std::min(time_left, held_task.facts.delay.step_max));
     if (next.kind == delay_step_kind::none)
-        return admit(which);
+        return admit(held_task);
     timers.postpone_at = never;
     if (next.kind == delay_step_kind::pause || drain_.is_on || outbox_.is_forbidden())
-        return enter(which, timers);
-    enter(which, state::postponing{timers, next.time});
+        return enter(held_task, timers);
+    enter(held_task, state::postponing{timers, next.time});
     // One try, because the next one may need a shorter retry queue. Its confirm is awaited even
     // after the task is due: a copy that an alarm holds up would make the task run twice.
-    publish(which, {{.to = destination::retry_queue, .retry_queue = next.time}},
+    publish(held_task, {{.to = destination::retry_queue, .retry_queue = next.time}},
             {.retry_until = now_});
 }
 
 /// The task is due.
-void scheduler::admit(task& which) {
-    task_facts& facts = which.facts;
-    enter(which, state::waiting{now_});
+void scheduler::admit(task& held_task) {
+    task_facts& facts = held_task.facts;
+    enter(held_task, state::waiting{now_});
     if (facts.delay.note)
         facts.delay.note = delay_note{}; // whatever the next worker's clock says
     if (!facts.lease.empty())
         leases_.remove(facts.lease, now_);
-    if (settle_if_known(which))
+    if (settle_if_known(held_task))
         return;
     if (facts.is_cancelled)
-        return end_cancelled(which, {});
-    which.crashes = history_.count_crashes(facts);
-    if (which.may_have_crashed())
+        return end_cancelled(held_task, {});
+    held_task.crashes = history_.count_crashes(facts);
+    if (held_task.may_have_crashed())
         last_redelivery_ = last_number_;
-    const std::uint64_t crashes = which.crashes.count;
-    redelivery_search& search = queues_[which.queue()].search;
+    const std::uint64_t crashes = held_task.crashes.count;
+    redelivery_search& search = queues_[held_task.queue()].search;
     search.on_miss(now_);
     if (search.is_fetching())
-        return hand_back(which, {});
+        return hand_back(held_task, {});
     if (options_.isolates_suspects && crashes > 0 && options_.retries.is_worn_out(crashes + 1))
-        suspects_.insert(which.number);
+        suspects_.insert(held_task.number);
     else
         expects_suspects_ = false;
 }
 
 /// Returns true if the task need not run, because it is done or runs here already.
-bool scheduler::settle_if_known(task& which) {
-    const task_facts& facts = which.facts;
-    if (!which.claim || (!facts.is_again && facts.lease.empty() && history_.finished().is_empty()))
+bool scheduler::settle_if_known(task& held_task) {
+    const task_facts& facts = held_task.facts;
+    if (!held_task.claim ||
+        (!facts.is_again && facts.lease.empty() && history_.finished().is_empty()))
         return false;
     std::vector<task*> candidates;
     std::vector<running_task> descriptions;
@@ -108,12 +109,12 @@ bool scheduler::settle_if_known(task& which) {
                                         history_.finished(), now_);
     if (known.what == known_as::nothing)
         return false;
-    const claim by = *which.claim;
-    which.claim.reset();
+    const claim task_claim = *held_task.claim;
+    held_task.claim.reset();
     if (known.what == known_as::finished) {
-        emit(which, {.kind = event_kind::known_as_done});
-        settle(by, false, finished_ack{which.name(), by.from});
-        remove(which);
+        emit(held_task, {.kind = event_kind::known_as_done});
+        settle(task_claim, false, finished_ack{held_task.name(), task_claim.from});
+        remove(held_task);
         return true;
     }
     task& active = *candidates[known.run];
@@ -123,10 +124,10 @@ bool scheduler::settle_if_known(task& which) {
     end_lease(active,
               known.what == known_as::copy_of_lease ? leases::aim::leave : leases::aim::end);
     void_claim(active);
-    active.claim = by;
+    active.claim = task_claim;
     actions_.wake_at(next_timer(active).at);
-    leave_state(which);
-    tasks_.erase(by.delivery); // not forgotten: its delivery now settles the active task
+    leave_state(held_task);
+    tasks_.erase(task_claim.delivery); // not forgotten: its delivery now settles the active task
     return true;
 }
 

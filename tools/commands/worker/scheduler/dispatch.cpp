@@ -43,10 +43,10 @@ task* scheduler::next_to_start(bool has_planned) {
 
 bool scheduler::may_start(const task& first, bool has_planned) {
     const std::size_t queue = first.queue();
-    const queue_state& of = queues_[queue];
-    if (is_surplus(first) || of.failures.run_limit(slots_.busy_count(queue), now_) == 0)
+    const queue_state& queue_entry = queues_[queue];
+    if (is_surplus(first) || queue_entry.failures.run_limit(slots_.busy_count(queue), now_) == 0)
         return false;
-    if (!first.is_counted && of.awaits_pause_check)
+    if (!first.is_counted && queue_entry.awaits_pause_check)
         return false;
     // If this task kills the worker again, it must be among the first that the broker redelivers;
     // see crash_evidence. So the tasks before it have to be settled.
@@ -54,10 +54,10 @@ bool scheduler::may_start(const task& first, bool has_planned) {
         (!acks_.request_receipts() || is_handing_back()))
         return false;
     const bool is_partial =
-        may_share_run(first) && !drain_.is_on && of.waiting.size() < batch_size(queue);
+        may_share_run(first) && !drain_.is_on && queue_entry.waiting.size() < batch_size(queue);
     if (is_partial && poller_.incoming(queue, now_) > 0) // those tasks have no other slot
         return false;
-    const bool may_grow = is_partial && of.waiting.size() < task_limit();
+    const bool may_grow = is_partial && queue_entry.waiting.size() < task_limit();
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||
                      !actions_.is_due(batch_due_at(first), now_)))
         return false;
@@ -133,10 +133,10 @@ void scheduler::run(std::size_t slot, task& first, std::vector<delivery_number> 
 // --- batches
 
 /// A task that has failed before, or may have, would make the whole batch fail.
-bool scheduler::may_share_run(const task& which) const {
-    const task_facts& facts = which.facts;
-    return batch_size(which.queue()) > 1 && facts.fits_batch && !facts.is_again &&
-           facts.identity.attempt == 1 && which.crashes.count == 0;
+bool scheduler::may_share_run(const task& held_task) const {
+    const task_facts& facts = held_task.facts;
+    return batch_size(held_task.queue()) > 1 && facts.fits_batch && !facts.is_again &&
+           facts.identity.attempt == 1 && held_task.crashes.count == 0;
 }
 
 std::vector<delivery_number> scheduler::batch_behind(const task& first) const {
@@ -176,13 +176,15 @@ std::uint64_t scheduler::task_limit() const {
 
 /// See needs_turns(). A task has had its turn if it was fetched, or has started and come again.
 bool scheduler::needs_turn(std::size_t queue) const {
-    const queue_state& of = queues_[queue];
-    if (of.waiting.empty() || !needs_turns(options_, of.access) || drain_.is_on || !is_connected_)
+    const queue_state& queue_entry = queues_[queue];
+    if (queue_entry.waiting.empty() || !needs_turns(options_, queue_entry.access) || drain_.is_on ||
+        !is_connected_)
         return false;
-    const std::optional<claim>& by = tasks_.at(of.waiting.front()).claim;
-    return by && by->from.consumer && by->delivery == of.waiting.front() &&
-           (!std::holds_alternative<fetching>(of.access) ||
-            of.waiting.size() + of.delayed_count == 1);
+    const std::optional<claim>& task_claim = tasks_.at(queue_entry.waiting.front()).claim;
+    return task_claim && task_claim->from.consumer &&
+           task_claim->delivery == queue_entry.waiting.front() &&
+           (!std::holds_alternative<fetching>(queue_entry.access) ||
+            queue_entry.waiting.size() + queue_entry.delayed_count == 1);
 }
 
 // --- tasks that cannot stay
@@ -203,16 +205,16 @@ task* scheduler::find_suspect() {
 
 /// True if a pause or the drain does not let this waiting task start. The tasks of a failed batch
 /// have been counted, so they still run in a pause, and when only --max-tasks ends the worker.
-bool scheduler::is_surplus(const task& which) const {
-    if (is_paused(which.queue()) && !which.is_counted)
+bool scheduler::is_surplus(const task& held_task) const {
+    if (is_paused(held_task.queue()) && !held_task.is_counted)
         return true;
     if (!drain_.is_on)
         return false;
-    const bool is_halted_here = is_breaker_open(which.queue());
-    if (!which.is_counted)
+    const bool is_halted_here = is_breaker_open(held_task.queue());
+    if (!held_task.is_counted)
         return drain_.returns_held_tasks || is_halted_here;
     const bool may_stay = !is_halted_here && (!drain_.returns_held_tasks || is_count_reached());
-    return drain_.stopped_at || drain_.is_aborted || (!may_stay && which.is_held_by_broker());
+    return drain_.stopped_at || drain_.is_aborted || (!may_stay && held_task.is_held_by_broker());
 }
 
 /// Hands back the tasks that a drain or a pause leaves over, or that a suspect could take down.

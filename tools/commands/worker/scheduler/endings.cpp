@@ -24,36 +24,37 @@ constexpr std::chrono::milliseconds unconfirmed_time_max{200};
 
 /// The task is acknowledged once the broker has confirmed `copies` and its results. Until then it
 /// counts towards the prefetch, so a broker that accepts nothing slows the worker down.
-void scheduler::complete(task& which, task_end end, run_result result,
+void scheduler::complete(task& held_task, task_end end, run_result result,
                          std::vector<outgoing> copies) {
-    state::completing attempt{which.slot(), end, std::move(result), !copies.empty()};
+    state::completing attempt{held_task.slot(), end, std::move(result), !copies.empty()};
     if (const auto& output = attempt.result.output)
         attempt.bytes = output->bytes.size() + (output->next_tasks.size() + 1) * message_overhead;
     attempt.is_stalled = !attempt.slot; // it fails because its results were refused
-    if (may_leave_slot(which, attempt)) {
-        leave_slot(which);
+    if (may_leave_slot(held_task, attempt)) {
+        leave_slot(held_task);
         attempt.slot.reset();
         attempt.stalls_at = now_ + unconfirmed_time_max;
     }
-    enter(which, std::move(attempt));
+    enter(held_task, std::move(attempt));
     const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
-    publish(which, std::move(copies), is_hurried ? deadlines_after_stop() : outbox::deadlines{});
+    publish(held_task, std::move(copies),
+            is_hurried ? deadlines_after_stop() : outbox::deadlines{});
 }
 
 /// With a prefetch, the next task need not wait for this one's confirms. It does wait if it could
 /// overtake chained tasks, or if a crash has to be traced to it; see crash_evidence.
-bool scheduler::may_leave_slot(const task& which, const state::completing& attempt) const {
+bool scheduler::may_leave_slot(const task& held_task, const state::completing& attempt) const {
     const auto& output = attempt.result.output;
     return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
-           output->next_tasks.size() <= chained_window && which.number > last_redelivery_ &&
+           output->next_tasks.size() <= chained_window && held_task.number > last_redelivery_ &&
            unconfirmed_.bytes + attempt.bytes <= unconfirmed_bytes_max &&
-           !is_single_active(queues_[which.queue()].access);
+           !is_single_active(queues_[held_task.queue()].access);
 }
 
 /// A task whose results are refused or held up occupies a slot again. Otherwise the worker would
 /// run all prefetched tasks, and a stop would repeat them.
-void scheduler::stall(task& which) {
-    auto* const attempt = std::get_if<state::completing>(&which.state);
+void scheduler::stall(task& held_task) {
+    auto* const attempt = std::get_if<state::completing>(&held_task.state);
     if (attempt == nullptr || std::exchange(attempt->stalls_at, never) == never)
         return;
     attempt->is_stalled = true;
@@ -65,28 +66,30 @@ outbox::deadlines scheduler::deadlines_after_stop() const {
 }
 
 /// As a copy at the end of the queue, because a requeue can count as a failed delivery.
-void scheduler::hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for) {
-    if (which.facts.is_again && !ran_for) // the copy must show that the task may have run
+void scheduler::hand_back(task& held_task, std::optional<std::chrono::milliseconds> ran_for) {
+    if (held_task.facts.is_again && !ran_for) // the copy must show that the task may have run
         ran_for.emplace(0);
-    enter(which, state::returning{});
-    publish(which, {{.to = destination::work_queue, .ran_for = ran_for}},
+    enter(held_task, state::returning{});
+    publish(held_task, {{.to = destination::work_queue, .ran_for = ran_for}},
             {now_, now_ + hand_back_time_max});
 }
 
-void scheduler::give_up(task& which) {
-    which.is_counted ? finish(which, {task_outcome::handed_back}) : hand_back(which, {});
+void scheduler::give_up(task& held_task) {
+    held_task.is_counted ? finish(held_task, {task_outcome::handed_back})
+                         : hand_back(held_task, {});
 }
 
-void scheduler::publish(task& which, std::vector<outgoing> messages, outbox::deadlines until) {
-    const std::optional<delay_note>& note = which.facts.delay.note;
+void scheduler::publish(task& held_task, std::vector<outgoing> messages,
+                        outbox::deadlines time_limits) {
+    const std::optional<delay_note>& note = held_task.facts.delay.note;
     for (outgoing& each : messages) {
-        each.lost_runs = which.crashes.count;
+        each.lost_runs = held_task.crashes.count;
         if (each.to != destination::next_queue)
-            each.address = each.result ? which.facts.reply_address : which.queue();
+            each.address = each.result ? held_task.facts.reply_address : held_task.queue();
         if (note && !each.delay && each.to != destination::failed_queue)
             each.delay = note->after(each.retry_queue);
     }
-    if (const auto result = outbox_.put(which.number, std::move(messages), until))
+    if (const auto result = outbox_.put(held_task.number, std::move(messages), time_limits))
         on_outbox_result(*result);
 }
 
@@ -102,61 +105,63 @@ void scheduler::on_published(std::uint64_t number, publish_result result, time_p
 }
 
 void scheduler::on_outbox_result(const outbox::result& result) {
-    task& which = tasks_.at(result.task);
-    if (which.is<state::completing>())
-        on_completed(which, result);
-    else if (which.is<state::postponing>())
-        on_postponed(which, result.is_confirmed);
+    task& held_task = tasks_.at(result.task);
+    if (held_task.is<state::completing>())
+        on_completed(held_task, result);
+    else if (held_task.is<state::postponing>())
+        on_postponed(held_task, result.is_confirmed);
     else
-        on_returned(which, result.is_confirmed);
+        on_returned(held_task, result.is_confirmed);
 }
 
-void scheduler::on_completed(task& which, const outbox::result& result) {
-    auto& attempt = std::get<state::completing>(which.state);
+void scheduler::on_completed(task& held_task, const outbox::result& result) {
+    auto& attempt = std::get<state::completing>(held_task.state);
     const std::optional<int> exit_status = attempt.result.exit_status;
-    if (result.is_refused && !which.abandoned_as)
-        return on_result_refused(which, attempt, result.until);
+    if (result.is_refused && !held_task.abandoned_as)
+        return on_result_refused(held_task, attempt, result.until);
     if (!result.is_confirmed) {
-        if (!which.abandoned_as) {
-            emit(which, {.kind = attempt.sends_results ? event_kind::result_not_sent
-                                                       : event_kind::not_kept,
-                         .error = attempt.result.error,
-                         .exit_status = exit_status});
+        if (!held_task.abandoned_as) {
+            emit(held_task, {.kind = attempt.sends_results ? event_kind::result_not_sent
+                                                           : event_kind::not_kept,
+                             .error = attempt.result.error,
+                             .exit_status = exit_status});
         }
-        return finish(which, {which.abandoned_as.value_or(task_outcome::handed_back)}, exit_status);
+        return finish(held_task, {held_task.abandoned_as.value_or(task_outcome::handed_back)},
+                      exit_status);
     }
     if (!std::exchange(attempt.sends_results, true)) {
         if (result.is_redirected)
             attempt.end = {task_outcome::failed, attempt.end.wall_time};
         if (attempt.has_copy)
-            on_copied(which, attempt);
-        if (which.started_at && !which.facts.is_cancelled)
-            count_for_breaker(which.queue(), attempt.end);
+            on_copied(held_task, attempt);
+        if (held_task.started_at && !held_task.facts.is_cancelled)
+            count_for_breaker(held_task.queue(), attempt.end);
     }
-    publish_results(which, attempt, result.until);
+    publish_results(held_task, attempt, result.until);
 }
 
-void scheduler::on_copied(task& which, const state::completing& attempt) {
+void scheduler::on_copied(task& held_task, const state::completing& attempt) {
     task_event event{.kind = event_kind::kept,
                      .error = attempt.result.error,
                      .exit_status = attempt.result.exit_status};
     if (attempt.end.outcome == task_outcome::retried) {
         event.kind = event_kind::retried;
-        event.count = which.facts.identity.attempt + 1;
+        event.count = held_task.facts.identity.attempt + 1;
         event.time = attempt.end.retry_in;
     }
-    emit(which, std::move(event));
+    emit(held_task, std::move(event));
 }
 
 /// Puts the next results into the outbox, or ends the task if there are none left.
-void scheduler::publish_results(task& which, state::completing& attempt, outbox::deadlines until) {
+void scheduler::publish_results(task& held_task, state::completing& attempt,
+                                outbox::deadlines time_limits) {
     const std::size_t chained_count =
         attempt.result.output ? attempt.result.output->next_tasks.size() : 0;
     const std::size_t count = std::min(chained_count - attempt.chained_count, chained_window);
-    const bool replies = which.facts.wants_reply && attempt.end.outcome != task_outcome::retried &&
-                         !attempt.has_replied;
+    const bool replies = held_task.facts.wants_reply &&
+                         attempt.end.outcome != task_outcome::retried && !attempt.has_replied;
     if (count == 0 && !replies)
-        return finish(which, attempt.end, attempt.result.exit_status);
+        return finish(held_task, attempt.end, attempt.result.exit_status);
     const auto result = std::make_shared<const run_result>(attempt.result);
     std::vector<outgoing> messages;
     while (messages.size() < count)
@@ -166,19 +171,19 @@ void scheduler::publish_results(task& which, state::completing& attempt, outbox:
         attempt.has_replied = true;
         messages.push_back({.to = destination::reply_queue, .result = result});
     }
-    publish(which, std::move(messages), until);
+    publish(held_task, std::move(messages), time_limits);
 }
 
 /// A task that has succeeded fails instead, so that it is kept. One that has failed is kept
 /// already, and replies without its output, or not at all.
-void scheduler::on_result_refused(task& which, state::completing& attempt,
-                                  outbox::deadlines until) {
+void scheduler::on_result_refused(task& held_task, state::completing& attempt,
+                                  outbox::deadlines time_limits) {
     if (attempt.end.outcome == task_outcome::done) {
         const char* const refused =
             attempt.has_replied ? "the reply; it may exceed max_message_size, or its queue may be "
                                   "full or unavailable"
                                 : "a task for the next queue; it may exceed max_message_size";
-        return fail(which,
+        return fail(held_task,
                     {.status = run_status::failed,
                      .wall_time = attempt.end.wall_time,
                      .error = std::string("unfit as a result: the broker refused ") + refused,
@@ -187,68 +192,70 @@ void scheduler::on_result_refused(task& which, state::completing& attempt,
     }
     const auto output = std::exchange(attempt.result.output, nullptr);
     attempt.has_replied = !output || output->bytes.empty();
-    publish_results(which, attempt, until);
+    publish_results(held_task, attempt, time_limits);
 }
 
-void scheduler::on_postponed(task& which, bool is_confirmed) {
-    auto [timers, retry_queue] = std::get<state::postponing>(which.state);
+void scheduler::on_postponed(task& held_task, bool is_confirmed) {
+    auto [timers, retry_queue] = std::get<state::postponing>(held_task.state);
     if (is_confirmed) {
-        emit(which, {.kind = event_kind::delayed, .time = retry_queue});
-        if (const auto by = std::exchange(which.claim, std::nullopt))
-            settle(*by, false);
-        return remove(which);
+        emit(held_task, {.kind = event_kind::delayed, .time = retry_queue});
+        if (const auto task_claim = std::exchange(held_task.claim, std::nullopt))
+            settle(*task_claim, false);
+        return remove(held_task);
     }
     timers.postpone_at = now_ + timers.pause.next();
-    enter(which, timers);
+    enter(held_task, timers);
 }
 
-void scheduler::on_returned(task& which, bool is_confirmed) {
-    which.crashes.is_local = which.crashes.is_local && !is_confirmed; // the copy has the count
-    if (const auto by = std::exchange(which.claim, std::nullopt))
-        settle(*by, !is_confirmed, return_ack{});
-    end_lease(which, is_confirmed ? leases::aim::end : leases::aim::leave);
-    remove(which);
+void scheduler::on_returned(task& held_task, bool is_confirmed) {
+    held_task.crashes.is_local =
+        held_task.crashes.is_local && !is_confirmed; // the copy has the count
+    if (const auto task_claim = std::exchange(held_task.claim, std::nullopt))
+        settle(*task_claim, !is_confirmed, return_ack{});
+    end_lease(held_task, is_confirmed ? leases::aim::end : leases::aim::leave);
+    remove(held_task);
 }
 
 // --- the acknowledgement
 
 /// Ends a task that has had a slot. It is acknowledged, handed back, or left to the broker.
-void scheduler::finish(task& which, task_end end, std::optional<int> exit_status) {
-    leave_slot(which);
-    outbox_.remove(which.number);
-    if (which.claim)
-        end_lease(which, leases::aim::end); // it does not hold the task yet
-    const task_name name = which.name();
-    if (end.outcome == task_outcome::handed_back && which.is_held_by_broker()) {
-        hand_back(which, which.ran_for(now_));
-    } else if (const auto by = which.claim; by && scheduling::is_finished(end.outcome)) {
-        which.claim.reset();
-        const std::uint64_t lost_runs = by->is_overdue ? which.crashes.count + 1 : 0;
+void scheduler::finish(task& held_task, task_end end, std::optional<int> exit_status) {
+    leave_slot(held_task);
+    outbox_.remove(held_task.number);
+    if (held_task.claim)
+        end_lease(held_task, leases::aim::end); // it does not hold the task yet
+    const task_name name = held_task.name();
+    if (end.outcome == task_outcome::handed_back && held_task.is_held_by_broker()) {
+        hand_back(held_task, held_task.ran_for(now_));
+    } else if (const auto task_claim = held_task.claim;
+               task_claim && scheduling::is_finished(end.outcome)) {
+        held_task.claim.reset();
+        const std::uint64_t crashes = task_claim->is_overdue ? held_task.crashes.count + 1 : 0;
         if (name.id.empty())
-            settle(*by, false);
+            settle(*task_claim, false);
         else
-            settle(*by, false, finished_ack{name, by->from, lost_runs});
-        remove(which);
+            settle(*task_claim, false, finished_ack{name, task_claim->from, crashes});
+        remove(held_task);
     } else {
-        end.outcome = finish_unclaimed(which, end.outcome);
+        end.outcome = finish_unclaimed(held_task, end.outcome);
     }
     emit(name, {.kind = event_kind::over, .end = end, .exit_status = exit_status});
 }
 
 /// Returns what becomes of a task that no delivery settles.
-task_outcome scheduler::finish_unclaimed(task& which, task_outcome outcome) {
+task_outcome scheduler::finish_unclaimed(task& held_task, task_outcome outcome) {
     const bool has_result = scheduling::is_finished(outcome);
-    const task_name name = which.name();
-    if (which.lease != 0) {
-        if (has_result && leases_.has_original(which.lease) && name.identity.is_certain())
+    const task_name name = held_task.name();
+    if (held_task.lease != 0) {
+        if (has_result && leases_.has_original(held_task.lease) && name.identity.is_certain())
             history_.finished().add(name.identity, now_);
-        has_result ? end_lease(which, leases::aim::end, name)
-                   : end_lease(which, leases::aim::leave);
-        remove(which);
+        has_result ? end_lease(held_task, leases::aim::end, name)
+                   : end_lease(held_task, leases::aim::leave);
+        remove(held_task);
         return outcome;
     }
-    const bool is_queue_deleted = which.is_queue_deleted;
-    remove(which);
+    const bool is_queue_deleted = held_task.is_queue_deleted;
+    remove(held_task);
     if (is_queue_deleted) {
         emit(name, {.kind = event_kind::queue_deleted, .count = has_result ? 1U : 0U});
         return has_result ? outcome : task_outcome::deleted;
@@ -256,29 +263,30 @@ task_outcome scheduler::finish_unclaimed(task& which, task_outcome outcome) {
     return has_result && remember_finished(name) ? outcome : task_outcome::redelivered;
 }
 
-void scheduler::leave_slot(const task& which) {
-    const std::optional<std::size_t> slot = which.slot();
+void scheduler::leave_slot(const task& held_task) {
+    const std::optional<std::size_t> slot = held_task.slot();
     if (slot && slots_.leave(*slot))
-        poller_.on_end(which.queue(), now_ - which.started_at.value_or(now_), now_);
+        poller_.on_end(held_task.queue(), now_ - held_task.started_at.value_or(now_), now_);
 }
 
-void scheduler::settle(const claim& by, bool requeues, std::optional<awaited_ack> awaited) {
-    if (by.from.consumer)
-        consumers_.on_settling(*by.from.consumer);
-    poller_.on_settling(by.from, now_);
-    acks_.settle(by.delivery, requeues, std::move(awaited));
-    if (!tasks_.contains(by.delivery)) // a redelivery that has taken the place of a lost one
-        acks_.forget(by.delivery);
+void scheduler::settle(const claim& task_claim, bool requeues, std::optional<awaited_ack> awaited) {
+    if (task_claim.from.consumer)
+        consumers_.on_settling(*task_claim.from.consumer);
+    poller_.on_settling(task_claim.from, now_);
+    acks_.settle(task_claim.delivery, requeues, std::move(awaited));
+    if (!tasks_.contains(
+            task_claim.delivery)) // a redelivery that has taken the place of a lost one
+        acks_.forget(task_claim.delivery);
 }
 
 /// The task is done, but will be delivered again. Returns true if the worker will recognize it.
-bool scheduler::remember_finished(const task_name& which, bool may_be_settled) {
-    const bool is_known = which.identity.is_certain() && !drain_.is_on;
+bool scheduler::remember_finished(const task_name& name, bool may_be_settled) {
+    const bool is_known = name.identity.is_certain() && !drain_.is_on;
     if (is_known) {
-        history_.finished().add(which.identity, now_, may_be_settled);
-        unacknowledged_.push_back(which);
+        history_.finished().add(name.identity, now_, may_be_settled);
+        unacknowledged_.push_back(name);
     }
-    emit(which, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
+    emit(name, {.kind = is_known ? event_kind::acknowledged_later : event_kind::runs_again});
     return is_known;
 }
 

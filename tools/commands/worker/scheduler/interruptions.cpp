@@ -8,15 +8,15 @@ namespace taskwire::tools::scheduling {
 
 // --- lost claims
 
-void scheduler::void_claim(task& which) {
-    const auto by = std::exchange(which.claim, std::nullopt);
-    if (!by)
+void scheduler::void_claim(task& held_task) {
+    const auto task_claim = std::exchange(held_task.claim, std::nullopt);
+    if (!task_claim)
         return;
-    if (by->from.consumer)
-        consumers_.on_claim_lost(*by->from.consumer);
-    end_lease(which, leases::aim::end); // it does not hold the task yet; the broker does
-    if (by->delivery != which.number)
-        acks_.forget(by->delivery);
+    if (task_claim->from.consumer)
+        consumers_.on_claim_lost(*task_claim->from.consumer);
+    end_lease(held_task, leases::aim::end); // it does not hold the task yet; the broker does
+    if (task_claim->delivery != held_task.number)
+        acks_.forget(task_claim->delivery);
 }
 
 /// The broker delivers these tasks again. Those that have not started are dropped.
@@ -36,13 +36,13 @@ void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
 }
 
 /// The task goes on if the worker will recognize its redelivery.
-void scheduler::on_claim_lost(task& which) {
-    const bool may_go_on = !options_.kills_on_loss && which.facts.identity.is_certain();
-    if (may_go_on || which.abandoned_as || which.is_queue_deleted || !which.is_active())
+void scheduler::on_claim_lost(task& held_task) {
+    const bool may_go_on = !options_.kills_on_loss && held_task.facts.identity.is_certain();
+    if (may_go_on || held_task.abandoned_as || held_task.is_queue_deleted || !held_task.is_active())
         return;
-    emit(which, {.kind = options_.kills_on_loss ? event_kind::killed_on_loss
-                                                : event_kind::killed_unrecognizable});
-    abandon(which, task_outcome::redelivered);
+    emit(held_task, {.kind = options_.kills_on_loss ? event_kind::killed_on_loss
+                                                    : event_kind::killed_unrecognizable});
+    abandon(held_task, task_outcome::redelivered);
 }
 
 /// Without a drain or a shared limit, the worker gets them back like any other task.
@@ -67,12 +67,12 @@ void scheduler::fetch_redeliveries() {
     }
 }
 
-std::string scheduler::on_channel_lost(const origin& from, channel_loss cause, time_point now) {
+std::string scheduler::on_channel_lost(const origin& source, channel_loss cause, time_point now) {
     now_ = now;
-    history_.on_channel_lost(from, now);
-    queues_[from.queue].search.start(now);
+    history_.on_channel_lost(source, now);
+    queues_[source.queue].search.start(now);
     std::string running_id;
-    void_claims([&from](const origin& each) { return each == from; },
+    void_claims([&source](const origin& each) { return each == source; },
                 [&](task& each) {
                     if (cause == channel_loss::broken)
                         return on_claim_lost(each);
@@ -97,10 +97,10 @@ void scheduler::free_spared_channel(time_point now) {
         return;
     for (const delivery_number number : held) {
         task& each = tasks_.at(number);
-        if (const auto by = std::exchange(each.claim, std::nullopt)) {
-            history_.on_channel_lost(by->from, now);
+        if (const auto task_claim = std::exchange(each.claim, std::nullopt)) {
+            history_.on_channel_lost(task_claim->from, now);
             end_lease(each, leases::aim::end); // it does not hold the task yet
-            settle(*by, true);
+            settle(*task_claim, true);
         }
         each.is_active() ? on_claim_lost(each) : remove(each);
     }
@@ -135,17 +135,17 @@ void scheduler::on_connection_ended(time_point now) {
 }
 
 /// Terminates the task's run. A message that is in flight is awaited for a moment.
-void scheduler::abandon(task& which, task_outcome outcome) {
-    if (which.abandoned_as)
+void scheduler::abandon(task& held_task, task_outcome outcome) {
+    if (held_task.abandoned_as)
         return;
-    which.abandoned_as = outcome;
-    if (const auto* running = std::get_if<state::running>(&which.state)) {
+    held_task.abandoned_as = outcome;
+    if (const auto* running = std::get_if<state::running>(&held_task.state)) {
         if (!std::exchange(slots_[running->slot].is_terminated, true))
             actions_.push(action::terminate{running->slot});
-    } else if (outbox_.is_in_flight(which.number)) {
-        outbox_.shorten(which.number, {now_, now_ + stop_grace});
+    } else if (outbox_.is_in_flight(held_task.number)) {
+        outbox_.shorten(held_task.number, {now_, now_ + stop_grace});
     } else {
-        finish(which, {outcome});
+        finish(held_task, {outcome});
     }
 }
 

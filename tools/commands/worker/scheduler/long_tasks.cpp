@@ -6,36 +6,36 @@
 namespace taskwire::tools::scheduling {
 
 /// The broker is about to take the task back, and would count that as a crash.
-void scheduler::on_ack_deadline(task& which, claim& by) {
-    if (by.is_extendable && has_unlimited_timeout_) {
-        by.renew_at = never;
+void scheduler::on_ack_deadline(task& held_task, claim& task_claim) {
+    if (task_claim.is_extendable && has_unlimited_timeout_) {
+        task_claim.renew_at = never;
         return;
     }
-    if (!which.is_in_progress() || which.is<state::restarting>())
-        return give_up(which);
+    if (!held_task.is_in_progress() || held_task.is<state::restarting>())
+        return give_up(held_task);
     const bool takes_lease = options_.long_runs == long_run_policy::lease;
     if (options_.long_runs != long_run_policy::ignore) {
-        emit(which, {.kind = takes_lease ? event_kind::leased : event_kind::overdue,
-                     .time = which.ran_for(now_).value_or(std::chrono::milliseconds{0})});
+        emit(held_task, {.kind = takes_lease ? event_kind::leased : event_kind::overdue,
+                         .time = held_task.ran_for(now_).value_or(std::chrono::milliseconds{0})});
     }
     if (!takes_lease) {
-        by.is_overdue = true;
+        task_claim.is_overdue = true;
         return;
     }
-    which.lease = leases_.open(which.number);
-    advance_lease(which);
+    held_task.lease = leases_.open(held_task.number);
+    advance_lease(held_task);
 }
 
-void scheduler::advance_lease(task& which) {
-    const outgoing copy{.lost_runs = which.crashes.count,
-                        .ran_for = which.ran_for(now_),
-                        .delay = which.facts.delay.note};
-    if (leases_.advance(which.lease, copy, now_))
+void scheduler::advance_lease(task& held_task) {
+    const outgoing copy{.lost_runs = held_task.crashes.count,
+                        .ran_for = held_task.ran_for(now_),
+                        .delay = held_task.facts.delay.note};
+    if (leases_.advance(held_task.lease, copy, now_))
         return;
-    end_lease(which, leases::aim::leave);
-    if (!which.claim) {
-        emit(which, {.kind = event_kind::lease_lost});
-        on_claim_lost(which);
+    end_lease(held_task, leases::aim::leave);
+    if (!held_task.claim) {
+        emit(held_task, {.kind = event_kind::lease_lost});
+        on_claim_lost(held_task);
     }
 }
 
@@ -49,14 +49,15 @@ void scheduler::on_lease_answer(std::uint64_t lease, const lease_answer& answer,
     now_ = now;
     const bool is_first_copy = leases_.held_in(lease).empty();
     const bool has_moved = leases_.answer(lease, answer, now);
-    if (task* const which = task_of_lease(lease)) {
+    if (task* const held_task = task_of_lease(lease)) {
         if (has_moved)
-            emit(*which, {.kind = event_kind::lease_held, .lease_queue = leases_.held_in(lease)});
-        if (const auto by = which->claim; by && has_moved && is_first_copy) {
-            which->claim.reset(); // the copy takes the place of the original
-            settle(*by, false, lease_ack{lease});
+            emit(*held_task,
+                 {.kind = event_kind::lease_held, .lease_queue = leases_.held_in(lease)});
+        if (const auto task_claim = held_task->claim; task_claim && has_moved && is_first_copy) {
+            held_task->claim.reset(); // the copy takes the place of the original
+            settle(*task_claim, false, lease_ack{lease});
         }
-        advance_lease(*which);
+        advance_lease(*held_task);
     }
     update();
 }
@@ -64,39 +65,39 @@ void scheduler::on_lease_answer(std::uint64_t lease, const lease_answer& answer,
 /// If the acknowledgement could not be sent, the broker redelivers the original, as after any loss
 /// of a channel.
 void scheduler::on_original_acknowledged(std::uint64_t lease, bool is_sent) {
-    task* const which = task_of_lease(lease);
-    if (which == nullptr)
+    task* const held_task = task_of_lease(lease);
+    if (held_task == nullptr)
         return;
     if (is_sent)
         return leases_.set_has_original(lease, true);
-    end_lease(*which, leases::aim::end);
-    on_claim_lost(*which);
+    end_lease(*held_task, leases::aim::end);
+    on_claim_lost(*held_task);
 }
 
 /// Once the broker has the acknowledgement, the task can only come again from an expired lease.
 void scheduler::on_original_settled(std::uint64_t lease, bool is_certain) {
-    if (const task* const which = task_of_lease(lease)) {
+    if (const task* const held_task = task_of_lease(lease)) {
         leases_.set_has_original(lease, !is_certain);
-        emit(*which, {.kind = is_certain ? event_kind::lease_sole : event_kind::lease_doubtful,
-                      .lease_queue = leases_.held_in(lease)});
+        emit(*held_task, {.kind = is_certain ? event_kind::lease_sole : event_kind::lease_doubtful,
+                          .lease_queue = leases_.held_in(lease)});
     }
 }
 
 /// Does nothing if the task has no lease.
-void scheduler::end_lease(task& which, leases::aim aim, std::optional<task_name> finished) {
-    if (const std::uint64_t lease = std::exchange(which.lease, 0); lease != 0) {
+void scheduler::end_lease(task& held_task, leases::aim aim, std::optional<task_name> finished) {
+    if (const std::uint64_t lease = std::exchange(held_task.lease, 0); lease != 0) {
         leases_.end(lease, aim, std::move(finished), now_);
-        actions_.wake_at(next_timer(which).at);
+        actions_.wake_at(next_timer(held_task).at);
     }
 }
 
 void scheduler::on_lease_deleted(const std::string& queue, removal result, const std::string& error,
                                  time_point now) {
     now_ = now;
-    const leases::removal_result left = leases_.on_removed(queue, result, now);
-    if (left.finished && !remember_finished(*left.finished))
-        emit(*left.finished, {.kind = event_kind::ack_lost});
-    if (left.is_given_up) {
+    const leases::removal_result outcome = leases_.on_removed(queue, result, now);
+    if (outcome.finished && !remember_finished(*outcome.finished))
+        emit(*outcome.finished, {.kind = event_kind::ack_lost});
+    if (outcome.is_given_up) {
         actions_.push(
             task_event{.kind = event_kind::lease_left, .error = error, .lease_queue = queue});
     }

@@ -16,11 +16,11 @@ constexpr std::size_t retries_per_confirm = 2;
 } // namespace
 
 std::optional<outbox::result> outbox::put(delivery_number task, std::vector<outgoing> messages,
-                                          deadlines until) {
+                                          deadlines time_limits) {
     if (messages.empty() || is_forbidden_)
-        return result{.task = task, .is_confirmed = messages.empty(), .until = until};
+        return result{.task = task, .is_confirmed = messages.empty(), .until = time_limits};
     assert(!entries_.contains(task));
-    const entry& added = entries_.emplace(task, entry{until, messages.size()}).first->second;
+    const entry& added = entries_.emplace(task, entry{time_limits, messages.size()}).first->second;
     for (outgoing& each : messages)
         send(task, std::move(each));
     actions_.wake_at(gives_up_at(added));
@@ -36,10 +36,10 @@ void outbox::send(delivery_number task, outgoing message) {
     actions_.push(request);
 }
 
-time_point outbox::gives_up_at(const entry& of) const {
-    return of.in_flight_count > 0
-               ? std::max(of.until.confirm_until, confirmed_at_ + of.until.after_confirm)
-               : of.until.retry_until;
+time_point outbox::gives_up_at(const entry& owner) const {
+    return owner.in_flight_count > 0
+               ? std::max(owner.until.confirm_until, confirmed_at_ + owner.until.after_confirm)
+               : owner.until.retry_until;
 }
 
 /// A message that was `refused` backs off apart from other tasks, whose confirms would use up its
@@ -79,10 +79,11 @@ void outbox::send_oldest(backlog& waiting, std::size_t count) {
     }
 }
 
-void outbox::shorten(delivery_number task, deadlines until) {
+void outbox::shorten(delivery_number task, deadlines time_limits) {
     entry& found = entries_.at(task);
-    found.until = {std::min(found.until.retry_until, until.retry_until),
-                   std::min(found.until.confirm_until, until.confirm_until), until.after_confirm};
+    found.until = {std::min(found.until.retry_until, time_limits.retry_until),
+                   std::min(found.until.confirm_until, time_limits.confirm_until),
+                   time_limits.after_confirm};
     actions_.wake_at(gives_up_at(found));
     if (found.in_flight_count == found.unconfirmed_count)
         return;
@@ -103,8 +104,8 @@ void outbox::remove(delivery_number task) {
 }
 
 outbox::result outbox::conclude(delivery_number task, bool is_confirmed) {
-    const entry& of = entries_.at(task);
-    const result concluded{task, is_confirmed, of.is_redirected, of.is_refused, of.until};
+    const entry& owner = entries_.at(task);
+    const result concluded{task, is_confirmed, owner.is_redirected, owner.is_refused, owner.until};
     remove(task);
     return concluded;
 }
@@ -115,29 +116,29 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
         return {};
     const delivery_number task = answered.mapped().task;
     outgoing& message = answered.mapped().message;
-    entry& of = entries_.at(task);
-    assert(of.in_flight_count > 0);
-    --of.in_flight_count;
+    entry& owner = entries_.at(task);
+    assert(owner.in_flight_count > 0);
+    --owner.in_flight_count;
     switch (outcome) {
     case publish_result::confirmed:
         confirmed_at_ = now;
         resume(key_of(task, message), now);
-        if (--of.unconfirmed_count == 0)
+        if (--owner.unconfirmed_count == 0)
             return {conclude(task, true)};
         break;
     case publish_result::undeliverable:
-        of.is_refused = true;
+        owner.is_refused = true;
         return {conclude(task, false)};
     case publish_result::refused:
-        of.is_refused = ++message.refusal_count == refusal_count_max;
-        if (of.is_refused)
+        owner.is_refused = ++message.refusal_count == refusal_count_max;
+        if (owner.is_refused)
             return {conclude(task, false)};
         [[fallthrough]];
     case publish_result::failed:
         back_off(task, std::move(message), now);
         break;
     case publish_result::no_retry_queue:
-        of.is_redirected = true;
+        owner.is_redirected = true;
         message.to = destination::failed_queue;
         message.retry_in.reset();
         message.delay.reset();
@@ -147,9 +148,9 @@ outbox::results outbox::on_published(std::uint64_t number, publish_result outcom
         is_forbidden_ = true;
         return on_deadline(now);
     }
-    if (now >= gives_up_at(of))
+    if (now >= gives_up_at(owner))
         return {conclude(task, false)};
-    actions_.wake_at(gives_up_at(of));
+    actions_.wake_at(gives_up_at(owner));
     return {};
 }
 

@@ -49,9 +49,9 @@ class outbox {
     /// Returns the result if it is already known: there are no messages, or publishing is
     /// forbidden. Otherwise on_published() or on_deadline() returns it later.
     std::optional<result> put(delivery_number task, std::vector<outgoing> messages,
-                              deadlines until);
+                              deadlines time_limits);
     /// Moves a task's deadlines forward. Messages that await their next try get it at once.
-    void shorten(delivery_number task, deadlines until);
+    void shorten(delivery_number task, deadlines time_limits);
     /// No result follows.
     void remove(delivery_number task);
 
@@ -86,7 +86,7 @@ class outbox {
     void back_off(delivery_number task, outgoing message, time_point now);
     void resume(const backlog_key& key, time_point now);
     void send_oldest(backlog& waiting, std::size_t count);
-    time_point gives_up_at(const entry& of) const;
+    time_point gives_up_at(const entry& owner) const;
     result conclude(delivery_number task, bool is_confirmed);
 
     action_queue& actions_;

@@ -106,9 +106,9 @@ void permit_pool::retire(const permit_demand& demand, time_point now) {
     }
 }
 
-std::uint64_t permit_pool::count_free(time_point at) const {
+std::uint64_t permit_pool::count_free(time_point time) const {
     return static_cast<std::uint64_t>(
-        std::ranges::count_if(permits_, [at](const permit& each) { return each.is_free(at); }));
+        std::ranges::count_if(permits_, [time](const permit& each) { return each.is_free(time); }));
 }
 
 std::uint64_t permit_pool::room(time_point now) const {
@@ -141,8 +141,8 @@ time_point permit_pool::unrecorded_until(time_point now) const {
 }
 
 /// The only permit of a rate stays, so that the next start need not wait for the broker.
-void permit_pool::on_recorded(time_point until) {
-    const auto recorded = std::ranges::find(permits_, until, &permit::free_at);
+void permit_pool::on_recorded(time_point period_end) {
+    const auto recorded = std::ranges::find(permits_, period_end, &permit::free_at);
     if (recorded == permits_.end())
         return;
     recorded->needs_record = false;
@@ -155,10 +155,10 @@ time_point permit_pool::changes_at(time_point now) const {
     for (const permit& each : permits_) {
         if (each.free_at == never)
             continue;
-        for (const time_point at :
+        for (const time_point time :
              {each.free_at - rate_limiter::lead, each.free_at, each.free_at + permit_idle_max})
-            if (at > now)
-                result = std::min(result, at);
+            if (time > now)
+                result = std::min(result, time);
     }
     return result;
 }

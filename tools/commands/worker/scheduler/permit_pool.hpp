@@ -93,7 +93,7 @@ class permit_pool {
     void on_failure(time_point now);
     /// When the period of the oldest start that needs a record ends; `never` if none needs one.
     time_point unrecorded_until(time_point now) const;
-    void on_recorded(time_point until);
+    void on_recorded(time_point period_end);
 
     const permit_limit& limit() const { return limit_; }
     /// True if the worker has a task and a slot for it, but all permits are taken.
@@ -108,13 +108,13 @@ class permit_pool {
         bool is_retiring = false; // it starts nothing more, and goes when it is free
         bool needs_record = false;
 
-        bool is_free(time_point at) const { return !is_retiring && free_at <= at; }
+        bool is_free(time_point time) const { return !is_retiring && free_at <= time; }
     };
     enum class phase { lost, idle, verifying, calling_roll };
 
     /// True if other workers have the permits that this one needs.
     bool is_waiting() const { return waiting_since_ != never; }
-    std::uint64_t count_free(time_point at) const;
+    std::uint64_t count_free(time_point time) const;
     void end_runs(std::uint64_t running, time_point now);
     void retire(const permit_demand& demand, time_point now);
     time_point line_due_at() const;

@@ -26,15 +26,16 @@ poller::poller(const scheduler_options& options, const consumer_set& consumers,
 
 void poller::set_access(std::size_t queue, const queue_access& access, const queue_traits& traits,
                         time_point now) {
-    source& of = sources_[queue];
-    of.access = access;
-    of.uses = choose_consumer_uses(options_, access, traits);
-    of.ready.reset();
-    of.probe_at = of.is_polled() && consumers_of(access).count == 0
-                      ? next_probe_at(now, options_.polling.probe)
-                      : never;
+    source& queue_source = sources_[queue];
+    queue_source.access = access;
+    queue_source.uses = choose_consumer_uses(options_, access, traits);
+    queue_source.ready.reset();
+    queue_source.probe_at = queue_source.is_polled() && consumers_of(access).count == 0
+                                ? next_probe_at(now, options_.polling.probe)
+                                : never;
     // The first try comes early, for a worker with --exit-when-idle.
-    of.federation_at = of.uses.federation ? now + options_.polling.federation / 5 : never;
+    queue_source.federation_at =
+        queue_source.uses.federation ? now + options_.polling.federation / 5 : never;
     counts_expire_at_ = idle_poll_at_ = now;
 }
 
@@ -61,80 +62,83 @@ void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_p
 
 // --- answers
 
-void poller::set_ready(source& of, std::uint64_t ready, time_point now) const {
-    of.ready = ready;
-    of.ready_since = ready == 0 ? never : std::min(of.ready_since, now);
+void poller::set_ready(source& queue_source, std::uint64_t ready, time_point now) const {
+    queue_source.ready = ready;
+    queue_source.ready_since = ready == 0 ? never : std::min(queue_source.ready_since, now);
     if (ready > 0)
-        on_task_seen(of, now);
+        on_task_seen(queue_source, now);
 }
 
-void poller::on_delivery(const origin& from, time_point now) {
-    source& of = sources_[from.queue];
+void poller::on_delivery(const origin& delivery_origin, time_point now) {
+    source& queue_source = sources_[delivery_origin.queue];
     idle_pause_.reset();
-    if (from.consumer) { // more tasks may be right behind it
-        of.delivery_due_at = {};
-        if (of.is_polled())
+    if (delivery_origin.consumer) { // more tasks may be right behind it
+        queue_source.delivery_due_at = {};
+        if (queue_source.is_polled())
             counts_expire_at_ = idle_poll_at_ = now;
         return;
     }
-    on_task_seen(of, now);
+    on_task_seen(queue_source, now);
     idle_poll_at_ = now + idle_pause_min;
-    of.fetch.tasks_left = saturating_sub(of.fetch.tasks_left, 1);
-    if (of.fetch.is_awaited(now))
-        of.fetch.overdue_at = now + patience;
+    queue_source.fetch.tasks_left = saturating_sub(queue_source.fetch.tasks_left, 1);
+    if (queue_source.fetch.is_awaited(now))
+        queue_source.fetch.overdue_at = now + patience;
 }
 
-void poller::on_settling(const origin& from, time_point now) {
-    source& of = sources_[from.queue];
-    if (from.consumer && needs_turns(options_, of.access))
-        of.delivery_due_at = now + delivery_wait;
+void poller::on_settling(const origin& delivery_origin, time_point now) {
+    source& queue_source = sources_[delivery_origin.queue];
+    if (delivery_origin.consumer && needs_turns(options_, queue_source.access))
+        queue_source.delivery_due_at = now + delivery_wait;
 }
 
 time_point poller::on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
                              time_point now) {
-    source& of = sources_[queue];
-    assert(of.poll.is_in_flight());
-    const time_point sent_at = std::exchange(of.poll, {}).sent_at;
+    source& queue_source = sources_[queue];
+    assert(queue_source.poll.is_in_flight());
+    const time_point sent_at = std::exchange(queue_source.poll, {}).sent_at;
     const auto round_trip = now - sent_at;
-    of.is_slow = round_trip > slow_answer;
+    queue_source.is_slow = round_trip > slow_answer;
     const auto lifetime =
         std::clamp<time_point::duration>(4 * round_trip, count_lifetime, 4 * slow_answer);
     if (sent_at <= polled_at_) // a poll of this queue alone does not refresh the others
         counts_expire_at_ = std::max(counts_expire_at_, now + lifetime);
-    set_ready(of, counts ? counts->ready : 0, now);
+    set_ready(queue_source, counts ? counts->ready : 0, now);
     if (counts && !may_lack_leader(*counts)) {
-        of.leader_seen_at = sent_at;
-        postpone(of.probe_at, options_.polling.probe, now);
+        queue_source.leader_seen_at = sent_at;
+        postpone(queue_source.probe_at, options_.polling.probe, now);
     }
     return sent_at;
 }
 
-time_point poller::on_fetched(const action::fetch& asked, std::optional<std::uint32_t> ready,
+time_point poller::on_fetched(const action::fetch& fetch_action, std::optional<std::uint32_t> ready,
                               time_point now) {
-    source& of = sources_[asked.queue];
-    const request answered = std::exchange(asked.is_probe ? of.probe : of.fetch, {});
-    assert(answered.is_in_flight() && answered.tasks_left <= asked.count);
-    postpone(of.probe_at, options_.polling.probe, now);
-    if (!asked.is_probe)
-        of.waited_at = std::min(of.waited_at, now);
-    if (asked.is_probe && ready)
-        of.leader_seen_at = now;
-    else if (asked.is_probe || !of.is_pulling)
-        postpone(of.federation_at, options_.polling.federation, now);
+    source& queue_source = sources_[fetch_action.queue];
+    const request answered =
+        std::exchange(fetch_action.is_probe ? queue_source.probe : queue_source.fetch, {});
+    assert(answered.is_in_flight() && answered.tasks_left <= fetch_action.count);
+    postpone(queue_source.probe_at, options_.polling.probe, now);
+    if (!fetch_action.is_probe)
+        queue_source.waited_at = std::min(queue_source.waited_at, now);
+    if (fetch_action.is_probe && ready)
+        queue_source.leader_seen_at = now;
+    else if (fetch_action.is_probe || !queue_source.is_pulling)
+        postpone(queue_source.federation_at, options_.polling.federation, now);
     if (ready)
-        set_ready(of, *ready, now);
-    else if (!asked.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe
-        set_ready(of, 0, now);
-    else if (!asked.is_probe)
-        set_ready(of, saturating_sub(of.ready.value_or(0), asked.count), now);
-    const bool is_estimate = asked.uses_consumer && answered.tasks_left == 0;
+        set_ready(queue_source, *ready, now);
+    else if (!fetch_action.is_probe && answered.tasks_left > 0) // a poll may have overtaken a probe
+        set_ready(queue_source, 0, now);
+    else if (!fetch_action.is_probe)
+        set_ready(queue_source, saturating_sub(queue_source.ready.value_or(0), fetch_action.count),
+                  now);
+    const bool is_estimate = fetch_action.uses_consumer && answered.tasks_left == 0;
     // Poll before serving a lower queue, and before fetching the half that was left for others:
     // a consumer that comes too late keeps its batch waiting for new tasks.
-    const bool needs_count = options_.is_strict || (options_.batch_size > 1 && asked.count > 1);
-    if (needs_count && is_estimate && of.ready < options_.batch_size)
-        of.ready.reset();
-    if (asked.count > 1 && answered.tasks_left == asked.count)
-        of.bulk_allowed_at = now + bulk_pause;
+    const bool needs_count =
+        options_.is_strict || (options_.batch_size > 1 && fetch_action.count > 1);
+    if (needs_count && is_estimate && queue_source.ready < options_.batch_size)
+        queue_source.ready.reset();
+    if (fetch_action.count > 1 && answered.tasks_left == fetch_action.count)
+        queue_source.bulk_allowed_at = now + bulk_pause;
     return answered.sent_at;
 }
 
@@ -145,23 +149,25 @@ void poller::plan(const capacity& room, time_point now) {
     std::uint64_t reserved = 0;
     std::uint64_t task_limit = room.task_limit;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        const queue_capacity& own = room.queues[queue];
-        source& of = sources_[queue];
-        for (const request* each : {&of.poll, &of.fetch, &of.probe})
+        const queue_capacity& queue_room = room.queues[queue];
+        source& queue_source = sources_[queue];
+        for (const request* each : {&queue_source.poll, &queue_source.fetch, &queue_source.probe})
             if (each->is_awaited(now))
                 actions_.wake_at(each->overdue_at);
         if (consumers_.is_listening(queue))
-            set_ready(of, 0, now);
-        if (consumers_.is_listening(queue) || own.needs_turn)
-            postpone(of.probe_at, options_.polling.probe, now);
+            set_ready(queue_source, 0, now);
+        if (consumers_.is_listening(queue) || queue_room.needs_turn)
+            postpone(queue_source.probe_at, options_.polling.probe, now);
         // Tasks that were taken for a slot keep it, unless their breaker has opened since.
-        const std::uint64_t taken = (own.needs_turn ? 0 : own.held) + incoming(queue, now);
-        const std::uint64_t runs = std::min(batches_for(taken, own.batch_size), own.run_limit);
+        const std::uint64_t taken =
+            (queue_room.needs_turn ? 0 : queue_room.held) + incoming(queue, now);
+        const std::uint64_t runs =
+            std::min(batches_for(taken, queue_room.batch_size), queue_room.run_limit);
         slots_[queue] = {.occupied = running_[queue] + runs};
-        of.reserved = runs;
-        of.gap = saturating_sub(runs * own.batch_size, taken);
+        queue_source.reserved = runs;
+        queue_source.gap = saturating_sub(runs * queue_room.batch_size, taken);
         reserved += runs;
-        task_limit = saturating_sub(task_limit, std::min(taken, runs * own.batch_size));
+        task_limit = saturating_sub(task_limit, std::min(taken, runs * queue_room.batch_size));
     }
     if (room.is_draining)
         return;
@@ -191,15 +197,16 @@ void poller::plan(const capacity& room, time_point now) {
 }
 
 bool poller::fetch_without_room(std::size_t queue, time_point now) {
-    const source& of = sources_[queue];
-    if (std::holds_alternative<std::monostate>(of.access) || is_single_active(of.access) ||
-        consumers_.is_listening(queue) || of.fetch.is_in_flight() || of.probe.is_in_flight())
+    const source& queue_source = sources_[queue];
+    if (std::holds_alternative<std::monostate>(queue_source.access) ||
+        is_single_active(queue_source.access) || consumers_.is_listening(queue) ||
+        queue_source.fetch.is_in_flight() || queue_source.probe.is_in_flight())
         return false;
-    if (actions_.is_due(of.polled_at + patience, now)) {
+    if (actions_.is_due(queue_source.polled_at + patience, now)) {
         poll_all(now); // the counts of all queues expire together
         poll(queue, now);
     }
-    if (of.poll.is_in_flight() || of.ready.value_or(0) == 0)
+    if (queue_source.poll.is_in_flight() || queue_source.ready.value_or(0) == 0)
         return false;
     send_fetch(queue, 1, now);
     return true;
@@ -223,25 +230,28 @@ bool poller::may_poll(std::size_t queue) const {
 bool poller::measure_demand(const capacity& room, std::uint64_t task_limit, time_point now) {
     bool has_demand = false;
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
-        const queue_capacity& own = room.queues[queue];
-        source& of = sources_[queue];
-        const std::uint64_t run_limit = own.run_limit - of.reserved;
+        const queue_capacity& queue_room = room.queues[queue];
+        source& queue_source = sources_[queue];
+        const std::uint64_t run_limit = queue_room.run_limit - queue_source.reserved;
         const std::uint64_t ready = fetchable(queue, now);
-        const std::uint64_t offered = own.needs_turn ? own.held : 0;
-        const std::uint64_t first_batch = of.gap > 0 ? of.gap : own.batch_size;
+        const std::uint64_t offered = queue_room.needs_turn ? queue_room.held : 0;
+        const std::uint64_t first_batch =
+            queue_source.gap > 0 ? queue_source.gap : queue_room.batch_size;
 
         // Only full batches count until the oldest task has waited long enough.
         const bool is_due = is_batch_due(room, queue, now);
         std::uint64_t usable = std::min(ready + offered, task_limit);
         if (!is_due && usable < task_limit)
-            usable = usable < first_batch ? 0 : usable - (usable - first_batch) % own.batch_size;
+            usable =
+                usable < first_batch ? 0 : usable - (usable - first_batch) % queue_room.batch_size;
 
-        const bool awaits_delivery = !actions_.is_due(of.delivery_due_at, now);
-        const std::uint64_t wanted = batches_for(saturating_sub(usable, of.gap), own.batch_size);
+        const bool awaits_delivery = !actions_.is_due(queue_source.delivery_due_at, now);
+        const std::uint64_t wanted =
+            batches_for(saturating_sub(usable, queue_source.gap), queue_room.batch_size);
         slots_[queue].wanted =
             std::min(std::max<std::uint64_t>(wanted, awaits_delivery ? 1 : 0), run_limit);
-        of.takeable = saturating_sub(usable, offered);
-        has_demand |= slots_[queue].wanted > 0 || (of.gap > 0 && (is_due || usable > 0));
+        queue_source.takeable = saturating_sub(usable, offered);
+        has_demand |= slots_[queue].wanted > 0 || (queue_source.gap > 0 && (is_due || usable > 0));
     }
     return has_demand;
 }
@@ -269,11 +279,11 @@ void poller::poll_all(time_point now) {
 }
 
 void poller::poll(std::size_t queue, time_point now) {
-    source& of = sources_[queue];
-    if (of.poll.is_in_flight() || of.fetch.is_in_flight())
+    source& queue_source = sources_[queue];
+    if (queue_source.poll.is_in_flight() || queue_source.fetch.is_in_flight())
         return;
-    of.polled_at = now;
-    send(of.poll, 0, now);
+    queue_source.polled_at = now;
+    send(queue_source.poll, 0, now);
     actions_.push(action::poll{queue});
 }
 
@@ -289,20 +299,23 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
             slots_[queue].granted = 0;
             continue;
         }
-        const queue_capacity& own = room.queues[queue];
-        const source& of = sources_[queue];
-        const std::uint64_t granted = of.gap + slots_[queue].granted * own.batch_size;
-        const std::uint64_t space = saturating_sub(granted, own.needs_turn ? own.held : 0);
+        const queue_capacity& queue_room = room.queues[queue];
+        const source& queue_source = sources_[queue];
+        const std::uint64_t granted =
+            queue_source.gap + slots_[queue].granted * queue_room.batch_size;
+        const std::uint64_t space =
+            saturating_sub(granted, queue_room.needs_turn ? queue_room.held : 0);
         task_limit = saturating_sub(task_limit, granted - space);
-        const std::uint64_t wanted = std::min({space, of.takeable, task_limit});
+        const std::uint64_t wanted = std::min({space, queue_source.takeable, task_limit});
         task_limit -= wanted;
         // A probe's task would be taken for this fetch's, and release the slot reserved for it.
-        const bool is_asking =
-            of.fetch.is_in_flight() || of.poll.is_in_flight() || of.probe.is_awaited(now);
+        const bool is_asking = queue_source.fetch.is_in_flight() ||
+                               queue_source.poll.is_in_flight() ||
+                               queue_source.probe.is_awaited(now);
         if (wanted > 0 && !is_asking)
             send_fetch(queue, wanted, now);
-        const bool expects_task =
-            of.fetch.is_awaited(now) || (of.probe.is_awaited(now) && of.ready > 0U);
+        const bool expects_task = queue_source.fetch.is_awaited(now) ||
+                                  (queue_source.probe.is_awaited(now) && queue_source.ready > 0U);
         awaits_higher_task = options_.is_strict && (wanted > 0 || expects_task);
     }
 }
@@ -310,41 +323,43 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
 /// A temporary consumer must fill its prefetch, or it cannot be cancelled safely. So it leaves half
 /// of the tasks for other workers that have seen the same count.
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
-    source& of = sources_[queue];
-    const std::uint64_t bulk = std::min(wanted, of.ready.value_or(0) / 2);
-    const bool extends_timeout = has_unlimited_timeout_ && of.uses.timeout;
-    const bool is_bulk =
-        of.uses.bulk && bulk >= (extends_timeout ? 2 : bulk_size_min) && now >= of.bulk_allowed_at;
-    send(of.fetch, is_bulk ? bulk : 1, now);
-    actions_.push(action::fetch{
-        .queue = queue, .count = of.fetch.tasks_left, .uses_consumer = is_bulk || extends_timeout});
+    source& queue_source = sources_[queue];
+    const std::uint64_t bulk = std::min(wanted, queue_source.ready.value_or(0) / 2);
+    const bool extends_timeout = has_unlimited_timeout_ && queue_source.uses.timeout;
+    const bool is_bulk = queue_source.uses.bulk && bulk >= (extends_timeout ? 2 : bulk_size_min) &&
+                         now >= queue_source.bulk_allowed_at;
+    send(queue_source.fetch, is_bulk ? bulk : 1, now);
+    actions_.push(action::fetch{.queue = queue,
+                                .count = queue_source.fetch.tasks_left,
+                                .uses_consumer = is_bulk || extends_timeout});
 }
 
-void poller::send(request& which, std::uint64_t task_count, time_point now) {
-    assert(!which.is_in_flight());
-    which = {now, now + patience, task_count};
-    actions_.wake_at(which.overdue_at);
+void poller::send(request& new_request, std::uint64_t task_count, time_point now) {
+    assert(!new_request.is_in_flight());
+    new_request = {now, now + patience, task_count};
+    actions_.wake_at(new_request.overdue_at);
 }
 
 // --- questions
 
 std::uint64_t poller::incoming(std::size_t queue, time_point now) const {
-    const source& of = sources_[queue];
-    return (of.fetch.is_awaited(now) ? of.fetch.tasks_left : 0) +
-           (of.probe.is_awaited(now) ? of.probe.tasks_left : 0);
+    const source& queue_source = sources_[queue];
+    return (queue_source.fetch.is_awaited(now) ? queue_source.fetch.tasks_left : 0) +
+           (queue_source.probe.is_awaited(now) ? queue_source.probe.tasks_left : 0);
 }
 
 std::uint64_t poller::fetchable(std::size_t queue, time_point now) const {
-    const source& of = sources_[queue];
-    return may_poll(queue) && !of.is_overdue(now)
-               ? saturating_sub(of.ready.value_or(0), of.fetch.tasks_left)
+    const source& queue_source = sources_[queue];
+    return may_poll(queue) && !queue_source.is_overdue(now)
+               ? saturating_sub(queue_source.ready.value_or(0), queue_source.fetch.tasks_left)
                : 0;
 }
 
 std::uint64_t poller::backlog(std::size_t queue, time_point now) const {
-    const source& of = sources_[queue];
-    const bool probes = of.ready == 0U && !of.probe.is_in_flight() && now >= of.probe_at;
-    return probes && may_poll(queue) && !of.is_overdue(now) ? 1 : fetchable(queue, now);
+    const source& queue_source = sources_[queue];
+    const bool probes = queue_source.ready == 0U && !queue_source.probe.is_in_flight() &&
+                        now >= queue_source.probe_at;
+    return probes && may_poll(queue) && !queue_source.is_overdue(now) ? 1 : fetchable(queue, now);
 }
 
 bool poller::is_batch_due(const capacity& room, std::size_t queue, time_point now) const {
@@ -354,9 +369,9 @@ bool poller::is_batch_due(const capacity& room, std::size_t queue, time_point no
 }
 
 bool poller::is_filling(std::size_t queue, time_point now) const {
-    const source& of = sources_[queue];
-    return of.fetch.is_awaited(now) || of.poll.is_awaited(now) || of.probe.is_awaited(now) ||
-           (of.is_polled() && awaits_poll(now));
+    const source& queue_source = sources_[queue];
+    return queue_source.fetch.is_awaited(now) || queue_source.poll.is_awaited(now) ||
+           queue_source.probe.is_awaited(now) || (queue_source.is_polled() && awaits_poll(now));
 }
 
 bool poller::is_fetching(time_point now) const {

@@ -49,12 +49,12 @@ class poller {
     /// `rate_time`: the part of the rate limit that the run uses up. It counts like slot time.
     void on_start(std::size_t queue, std::chrono::nanoseconds rate_time);
     void on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now);
-    void on_delivery(const origin& from, time_point now);
-    void on_settling(const origin& from, time_point now);
+    void on_delivery(const origin& delivery_origin, time_point now);
+    void on_settling(const origin& delivery_origin, time_point now);
     /// Both return when the request was sent. `ready` is empty if the answer has no count.
     time_point on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
                          time_point now);
-    time_point on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
+    time_point on_fetched(const action::fetch& fetch_action, std::optional<std::uint32_t> ready,
                           time_point now);
 
     /// Fetches one task if a recent poll has shown any, and then returns true. The queue need not
@@ -115,7 +115,7 @@ class poller {
         }
     };
 
-    void set_ready(source& of, std::uint64_t ready, time_point now) const;
+    void set_ready(source& queue_source, std::uint64_t ready, time_point now) const;
     void account(const capacity& room, time_point now);
     bool may_poll(std::size_t queue) const;
     std::uint64_t fetchable(std::size_t queue, time_point now) const;
@@ -126,12 +126,12 @@ class poller {
     bool awaits_poll(time_point now) const;
     void send_fetches(const capacity& room, std::uint64_t task_limit, time_point now);
     void send_fetch(std::size_t queue, std::uint64_t wanted, time_point now);
-    void send(request& which, std::uint64_t task_count, time_point now);
+    void send(request& new_request, std::uint64_t task_count, time_point now);
 
     // poller_probes.cpp
     static time_point next_probe_at(time_point now, std::chrono::milliseconds interval);
     static void postpone(time_point& timer, std::chrono::milliseconds interval, time_point now);
-    void on_task_seen(source& of, time_point now) const;
+    void on_task_seen(source& queue_source, time_point now) const;
     bool may_try_empty(const capacity& room, std::size_t queue) const;
     std::uint64_t send_probes(const capacity& room, std::uint64_t free_count, time_point now);
     void serve_federation(const capacity& room, std::uint64_t spare_count, time_point now);

@@ -13,29 +13,32 @@ void poller::postpone(time_point& timer, std::chrono::milliseconds interval, tim
         timer = next_probe_at(now, interval);
 }
 
-void poller::on_task_seen(source& of, time_point now) const {
-    of.is_pulling = of.uses.federation && (of.is_pulling || now - upstream_time < of.waited_at);
-    if (of.is_pulling)
-        of.federation_at = now + upstream_time;
+void poller::on_task_seen(source& queue_source, time_point now) const {
+    queue_source.is_pulling =
+        queue_source.uses.federation &&
+        (queue_source.is_pulling || now - upstream_time < queue_source.waited_at);
+    if (queue_source.is_pulling)
+        queue_source.federation_at = now + upstream_time;
     else
-        postpone(of.federation_at, options_.polling.federation, now);
+        postpone(queue_source.federation_at, options_.polling.federation, now);
 }
 
 /// True if the queue claims to be empty, and a task that came all the same could start.
 bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
-    const source& of = sources_[queue];
-    const queue_capacity& own = room.queues[queue];
-    return own.run_limit > of.reserved && may_poll(queue) && of.ready == 0U &&
-           !of.probe.is_in_flight() && !of.fetch.is_in_flight();
+    const source& queue_source = sources_[queue];
+    const queue_capacity& queue_room = room.queues[queue];
+    return queue_room.run_limit > queue_source.reserved && may_poll(queue) &&
+           queue_source.ready == 0U && !queue_source.probe.is_in_flight() &&
+           !queue_source.fetch.is_in_flight();
 }
 
 /// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
 std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
     std::uint64_t count = 0;
     for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
-        source& of = sources_[queue];
-        if (now >= of.probe_at && may_try_empty(room, queue)) {
-            send(of.probe, 1, now);
+        source& queue_source = sources_[queue];
+        if (now >= queue_source.probe_at && may_try_empty(room, queue)) {
+            send(queue_source.probe, 1, now);
             actions_.push(action::fetch{.queue = queue, .is_probe = true});
             ++count;
         }
@@ -48,20 +51,21 @@ std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count
 void poller::serve_federation(const capacity& room, std::uint64_t spare_count, time_point now) {
     std::vector<std::size_t> due;
     for (std::size_t queue = 0; queue < sources_.size() && spare_count > 0; ++queue) {
-        source& of = sources_[queue];
-        if (now < of.federation_at || of.poll.is_in_flight() || !may_try_empty(room, queue))
+        source& queue_source = sources_[queue];
+        if (now < queue_source.federation_at || queue_source.poll.is_in_flight() ||
+            !may_try_empty(room, queue))
             continue;
-        if (now < of.leader_seen_at + leader_lifetime)
+        if (now < queue_source.leader_seen_at + leader_lifetime)
             due.push_back(queue);
         else
-            of.probe_at = now;
+            queue_source.probe_at = now;
     }
     spare_count -= send_probes(room, spare_count, now);
     for (std::size_t next = 0; next < due.size() && next < spare_count; ++next) {
-        source& of = sources_[due[next]];
-        of.waited_at = never;
-        of.is_pulling = false;
-        send(of.fetch, 1, now);
+        source& queue_source = sources_[due[next]];
+        queue_source.waited_at = never;
+        queue_source.is_pulling = false;
+        send(queue_source.fetch, 1, now);
         actions_.push(action::fetch{.queue = due[next], .uses_consumer = true});
     }
 }

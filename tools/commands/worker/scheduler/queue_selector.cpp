@@ -59,10 +59,11 @@ void queue_selector::select(std::span<slot_request> requests, std::uint64_t free
     }
     const auto priority = [&](std::size_t queue) {
         const double share = shared * queues_[queue].weight / weight;
-        const std::uint64_t has = requests[queue].occupied + requests[queue].granted;
+        const std::uint64_t slot_count = requests[queue].occupied + requests[queue].granted;
         const double bonus = std::clamp(queues_[queue].credit_s / credit_s_per_slot, -1.0, 1.0);
         // The first slot of a share is never lent: the borrower's task might run for hours.
-        return std::pair(has == 0 && share >= 1, share - static_cast<double>(has) + bonus);
+        return std::pair(slot_count == 0 && share >= 1,
+                         share - static_cast<double>(slot_count) + bonus);
     };
     for (; free_count > 0; --free_count) {
         std::optional<std::size_t> best;

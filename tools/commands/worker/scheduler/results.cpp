@@ -33,28 +33,29 @@ void scheduler::on_runs_ended(std::span<const std::size_t> slots, const run_resu
 }
 
 void scheduler::on_run_ended(std::size_t slot, const run_result& result) {
-    task& which = tasks_.at(slots_[slot].run.front());
-    if (which.abandoned_as)
-        return finish(which, {*which.abandoned_as}, result.exit_status);
-    if (which.facts.is_cancelled)
-        return end_cancelled(which, result);
+    task& held_task = tasks_.at(slots_[slot].run.front());
+    if (held_task.abandoned_as)
+        return finish(held_task, {*held_task.abandoned_as}, result.exit_status);
+    if (held_task.facts.is_cancelled)
+        return end_cancelled(held_task, result);
     switch (result.status) {
     case run_status::done_then_drain:
-        ask_for_drain(which, "requested this with " + result.error, result.exit_status);
+        ask_for_drain(held_task, "requested this with " + result.error, result.exit_status);
         [[fallthrough]];
     case run_status::done:
-        return complete(which, {task_outcome::done, result.wall_time}, result, {});
+        return complete(held_task, {task_outcome::done, result.wall_time}, result, {});
     case run_status::failed:
-        return result.died_of_stop ? on_signalled(which, slot, result) : fail(which, result);
+        return result.died_of_stop ? on_signalled(held_task, slot, result)
+                                   : fail(held_task, result);
     case run_status::stop_worker:
         actions_.push(task_event{.kind = event_kind::command_unusable, .error = result.error});
         begin_drain(false);
         [[fallthrough]];
     case run_status::not_now:
-        which.started_at.reset();
-        return finish(which, {task_outcome::handed_back});
+        held_task.started_at.reset();
+        return finish(held_task, {task_outcome::handed_back});
     case run_status::start_again:
-        return restart_later(which, slot, result);
+        return restart_later(held_task, slot, result);
     }
 }
 
@@ -80,15 +81,16 @@ void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
     auto count_left = std::ssize(members);
     for (const delivery_number number : members) {
         task& each = tasks_.at(number);
-        const auto own_time = time_left / count_left--;
-        time_left -= own_time;
+        const auto time_share = time_left / count_left--;
+        time_left -= time_share;
         each.facts.is_again = true;
         if (each.abandoned_as) {
-            finish(each, {*each.abandoned_as, own_time});
+            finish(each, {*each.abandoned_as, time_share});
         } else if (each.facts.is_cancelled) {
-            end_cancelled(each, {.wall_time = own_time});
+            end_cancelled(each, {.wall_time = time_share});
         } else if (is_done) {
-            complete(each, {task_outcome::done, own_time}, {.exit_status = result.exit_status}, {});
+            complete(each, {task_outcome::done, time_share}, {.exit_status = result.exit_status},
+                     {});
         } else if (asks_for_drain && each.is_held_by_broker()) {
             finish(each, {task_outcome::handed_back});
         } else {
@@ -98,59 +100,60 @@ void scheduler::on_batch_ended(std::size_t slot, const run_result& result) {
     }
 }
 
-void scheduler::ask_for_drain(const task& which, const std::string& reason,
+void scheduler::ask_for_drain(const task& held_task, const std::string& reason,
                               std::optional<int> exit_status) {
     if (!drain_.is_on)
-        emit(which, {.kind = event_kind::stop_asked, .error = reason, .exit_status = exit_status});
+        emit(held_task,
+             {.kind = event_kind::stop_asked, .error = reason, .exit_status = exit_status});
     begin_drain(false);
 }
 
 /// The task keeps its slot. If it were handed back, the broker would deliver it again at once.
-void scheduler::restart_later(task& which, std::size_t slot, const run_result& result) {
-    which.started_at.reset();
+void scheduler::restart_later(task& held_task, std::size_t slot, const run_result& result) {
+    held_task.started_at.reset();
     if (drain_.stopped_at)
-        return finish(which, {task_outcome::handed_back});
+        return finish(held_task, {task_outcome::handed_back});
     const auto pause = slots_[slot].restart_pause.next();
-    enter(which, state::restarting{slot, now_ + pause});
-    emit(which, {.kind = event_kind::not_started, .error = result.error, .time = pause});
+    enter(held_task, state::restarting{slot, now_ + pause});
+    emit(held_task, {.kind = event_kind::not_started, .error = result.error, .time = pause});
 }
 
 /// If the signal that ended the run was meant for the worker, too, the task has not failed.
-void scheduler::on_signalled(task& which, std::size_t slot, const run_result& result) {
+void scheduler::on_signalled(task& held_task, std::size_t slot, const run_result& result) {
     if (!drain_.stopped_at)
-        return enter(which, state::signalled{slot, now_ + signal_spread, result});
+        return enter(held_task, state::signalled{slot, now_ + signal_spread, result});
     if (now_ - *drain_.stopped_at > signal_spread)
-        return fail(which, result);
-    end_with_worker(which, result);
+        return fail(held_task, result);
+    end_with_worker(held_task, result);
 }
 
-void scheduler::end_with_worker(task& which, const run_result& result) {
+void scheduler::end_with_worker(task& held_task, const run_result& result) {
     const std::optional<int> exit_status = result.exit_status;
     emit(
-        which,
+        held_task,
         {.kind = event_kind::ended_with_worker, .error = result.error, .exit_status = exit_status});
-    finish(which, {task_outcome::handed_back}, exit_status);
+    finish(held_task, {task_outcome::handed_back}, exit_status);
 }
 
-void scheduler::fail(task& which, run_result result) {
+void scheduler::fail(task& held_task, run_result result) {
     const retry_policy& policy = options_.retries;
-    const std::uint64_t attempt = which.facts.identity.attempt;
+    const std::uint64_t attempt = held_task.facts.identity.attempt;
     const retry_policy::decision next =
-        policy.decide({attempt, which.crashes.count, result.exit_status, result.may_succeed});
+        policy.decide({attempt, held_task.crashes.count, result.exit_status, result.may_succeed});
     task_end end{task_outcome::failed, result.wall_time};
     outgoing copy{.to = destination::failed_queue, .failure = result};
     switch (next.action) {
     case failure_action::stop:
-        ask_for_drain(which, "failed: " + result.error, result.exit_status);
-        return finish(which, {task_outcome::handed_back}, result.exit_status);
+        ask_for_drain(held_task, "failed: " + result.error, result.exit_status);
+        return finish(held_task, {task_outcome::handed_back}, result.exit_status);
     case failure_action::drop:
-        emit(which, {.kind = event_kind::dropped,
-                     .error = result.error,
-                     .exit_status = result.exit_status});
-        return complete(which, end, std::move(result), {});
+        emit(held_task, {.kind = event_kind::dropped,
+                         .error = result.error,
+                         .exit_status = result.exit_status});
+        return complete(held_task, end, std::move(result), {});
     case failure_action::retry:
         end.outcome = task_outcome::retried;
-        end.retry_in = policy.add_jitter(next.delay, std::hash<std::string>{}(which.facts.id));
+        end.retry_in = policy.add_jitter(next.delay, std::hash<std::string>{}(held_task.facts.id));
         // A task that has failed before, or asks for a later try, says little about the command.
         end.points_at_command = attempt == 1 && result.exit_status != status_try_later;
         copy.to = destination::retry_queue;
@@ -164,7 +167,7 @@ void scheduler::fail(task& which, run_result result) {
     case failure_action::keep:
         break;
     }
-    complete(which, end, std::move(result), {std::move(copy)});
+    complete(held_task, end, std::move(result), {std::move(copy)});
 }
 
 void scheduler::count_for_breaker(std::size_t queue, const task_end& end) {

@@ -87,23 +87,24 @@ void scheduler::measure_room() {
     room_.is_draining = drain_.is_on;
     room_.has_lease = has_leases() && !leases_.tasks().empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
-        const queue_state& of = queues_[queue];
+        const queue_state& queue_entry = queues_[queue];
         const std::size_t running = slots_.busy_count(queue);
-        const task* const first = of.waiting.empty() ? nullptr : &tasks_.at(of.waiting.front());
+        const task* const first =
+            queue_entry.waiting.empty() ? nullptr : &tasks_.at(queue_entry.waiting.front());
         room_.queues[queue] = {
             .running = running,
-            .held = of.waiting.size() + of.delayed_count,
+            .held = queue_entry.waiting.size() + queue_entry.delayed_count,
             .incoming = poller_.incoming(queue, now_),
             .run_limit = run_limit(queue),
             .batch_size = first == nullptr || may_share_run(*first) ? batch_size(queue) : 1,
             .batch_due_at = first == nullptr ? never : batch_due_at(*first),
             .needs_turn = needs_turn(queue),
             // A copy that is on its way to the queue could cross the cancel.
-            .is_halted = drain_.is_on || of.is_paused || of.failures.is_open() ||
+            .is_halted = drain_.is_on || queue_entry.is_paused || queue_entry.failures.is_open() ||
                          (has_suspect && !is_handing_back()),
-            .is_paused = of.is_paused};
-        if (of.failures.next_at() > now_)
-            actions_.wake_at(of.failures.next_at());
+            .is_paused = queue_entry.is_paused};
+        if (queue_entry.failures.next_at() > now_)
+            actions_.wake_at(queue_entry.failures.next_at());
     }
     shared_.limit_room(room_, poller_, is_connected_, now_);
     room_.is_rate_bound = options_.start_interval().count() > 0 &&
@@ -111,10 +112,11 @@ void scheduler::measure_room() {
 }
 
 std::uint64_t scheduler::run_limit(std::size_t queue) const {
-    const queue_state& of = queues_[queue];
+    const queue_state& queue_entry = queues_[queue];
     const std::size_t running = slots_.busy_count(queue);
-    const std::uint64_t limit = of.is_paused ? 0 : of.failures.run_limit(running, now_);
-    if (!is_prefetch_divided_ || !std::holds_alternative<fetching>(of.access))
+    const std::uint64_t limit =
+        queue_entry.is_paused ? 0 : queue_entry.failures.run_limit(running, now_);
+    if (!is_prefetch_divided_ || !std::holds_alternative<fetching>(queue_entry.access))
         return limit;
     return std::min(limit,
                     saturating_sub(options_.prefetch_share(options_.weights[queue]), running));
@@ -234,72 +236,76 @@ void scheduler::on_deadline(time_point now) {
         actions_.wake_at(next_timer(each).at);
 }
 
-void scheduler::on_timer(task& of, timer_name name) {
+void scheduler::on_timer(task& held_task, timer_name name) {
     switch (name) {
     case timer_name::delay:
-        return delay(of, std::get<state::delayed>(of.state));
+        return delay(held_task, std::get<state::delayed>(held_task.state));
     case timer_name::restart:
-        return run(std::get<state::restarting>(of.state).slot, of);
+        return run(std::get<state::restarting>(held_task.state).slot, held_task);
     case timer_name::signal_grace:
-        return fail(of, std::get<state::signalled>(of.state).result);
+        return fail(held_task, std::get<state::signalled>(held_task.state).result);
     case timer_name::stall:
-        return stall(of);
+        return stall(held_task);
     case timer_name::ack_deadline:
-        if (of.claim)
-            on_ack_deadline(of, *of.claim);
+        if (held_task.claim)
+            on_ack_deadline(held_task, *held_task.claim);
         return;
     }
 }
 
 // --- the table of tasks
 
-void scheduler::enter(task& which, task_state next) {
-    leave_state(which);
-    which.state = std::move(next);
-    queue_state& of = queues_[which.queue()];
-    if (which.is<state::waiting>())
-        of.waiting.insert(std::ranges::upper_bound(of.waiting, which.number), which.number);
-    of.delayed_count += which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
-    returning_count_ += which.is<state::returning>() ? 1 : 0;
-    if (const auto* done = std::get_if<state::completing>(&which.state);
+void scheduler::enter(task& held_task, task_state next) {
+    leave_state(held_task);
+    held_task.state = std::move(next);
+    queue_state& queue_entry = queues_[held_task.queue()];
+    if (held_task.is<state::waiting>())
+        queue_entry.waiting.insert(std::ranges::upper_bound(queue_entry.waiting, held_task.number),
+                                   held_task.number);
+    queue_entry.delayed_count +=
+        held_task.is<state::delayed>() || held_task.is<state::postponing>() ? 1 : 0;
+    returning_count_ += held_task.is<state::returning>() ? 1 : 0;
+    if (const auto* done = std::get_if<state::completing>(&held_task.state);
         done != nullptr && !done->slot)
         unconfirmed_.add(*done);
-    actions_.wake_at(next_timer(which).at);
+    actions_.wake_at(next_timer(held_task).at);
 }
 
-void scheduler::leave_state(const task& which) {
-    queue_state& of = queues_[which.queue()];
-    assert(which.is<state::waiting>() == std::ranges::binary_search(of.waiting, which.number));
-    if (which.is<state::waiting>())
-        of.waiting.erase(std::ranges::lower_bound(of.waiting, which.number));
-    of.delayed_count -= which.is<state::delayed>() || which.is<state::postponing>() ? 1 : 0;
-    returning_count_ -= which.is<state::returning>() ? 1 : 0;
-    if (const auto* done = std::get_if<state::completing>(&which.state);
+void scheduler::leave_state(const task& held_task) {
+    queue_state& queue_entry = queues_[held_task.queue()];
+    assert(held_task.is<state::waiting>() ==
+           std::ranges::binary_search(queue_entry.waiting, held_task.number));
+    if (held_task.is<state::waiting>())
+        queue_entry.waiting.erase(std::ranges::lower_bound(queue_entry.waiting, held_task.number));
+    queue_entry.delayed_count -=
+        held_task.is<state::delayed>() || held_task.is<state::postponing>() ? 1 : 0;
+    returning_count_ -= held_task.is<state::returning>() ? 1 : 0;
+    if (const auto* done = std::get_if<state::completing>(&held_task.state);
         done != nullptr && !done->slot)
         unconfirmed_.remove(*done);
 }
 
-void scheduler::remove(task& which) {
-    if (which.crashes.is_local && !which.is_active()) // it comes again
-        history_.record_crashes(which.facts.identity, which.crashes.count);
-    void_claim(which);
-    leave_state(which);
-    const delivery_number number = which.number;
+void scheduler::remove(task& held_task) {
+    if (held_task.crashes.is_local && !held_task.is_active()) // it comes again
+        history_.record_crashes(held_task.facts.identity, held_task.crashes.count);
+    void_claim(held_task);
+    leave_state(held_task);
+    const delivery_number number = held_task.number;
     outbox_.remove(number);
     suspects_.erase(number);
     tasks_.erase(number);
     acks_.forget(number);
 }
 
-void scheduler::emit(const task_name& about, task_event&& event) {
-    event.task_id = about.id;
-    event.queue = about.identity.queue;
-    event.attempt = about.identity.attempt;
+void scheduler::emit(const task_name& subject, task_event&& event) {
+    event.task_id = subject.id;
+    event.queue = subject.identity.queue;
+    event.attempt = subject.identity.attempt;
     actions_.push(std::move(event));
 }
 
-void scheduler::emit(const task& about, task_event&& event) {
-    emit(about.name(), std::move(event));
+void scheduler::emit(const task& subject, task_event&& event) {
+    emit(subject.name(), std::move(event));
 }
 
 // --- state

@@ -87,7 +87,7 @@ class scheduler {
 
     // --- results of actions
     /// Returns the number by which actions refer to the delivery.
-    delivery_number on_delivery(const origin& from, task_facts facts, time_point now);
+    delivery_number on_delivery(const origin& source, task_facts facts, time_point now);
     void on_unsubscribed(std::size_t consumer, time_point now);
     /// `counts` is empty if the request has failed.
     void on_polled(std::size_t queue, const std::optional<queue_counts>& counts, time_point now);
@@ -115,7 +115,7 @@ class scheduler {
     /// The connection will not come back.
     void on_connection_ended(time_point now);
     /// Returns the id of a task that was running on that channel; "" if there was none.
-    std::string on_channel_lost(const origin& from, channel_loss cause, time_point now);
+    std::string on_channel_lost(const origin& source, channel_loss cause, time_point now);
     /// Closes the queue. Nobody else can get its tasks, so those that have started may finish.
     void on_queue_deleted(std::size_t queue, time_point now);
 
@@ -189,12 +189,12 @@ class scheduler {
     void send_settlements();
     void measure_room();
     std::uint64_t run_limit(std::size_t queue) const;
-    void on_timer(task& of, timer_name name);
-    void enter(task& which, task_state next);
-    void leave_state(const task& which);
-    void remove(task& which);
-    void emit(const task_name& about, task_event&& event);
-    void emit(const task& about, task_event&& event);
+    void on_timer(task& held_task, timer_name name);
+    void enter(task& held_task, task_state next);
+    void leave_state(const task& held_task);
+    void remove(task& held_task);
+    void emit(const task_name& subject, task_event&& event);
+    void emit(const task& subject, task_event&& event);
     /// Returns numbers, because what is done with one task may remove another.
     template <class Condition>
     std::vector<delivery_number> find(Condition condition) const {
@@ -206,9 +206,9 @@ class scheduler {
     }
 
     // deliveries.cpp: from a delivery to the waiting state
-    void delay(task& which, state::delayed timers);
-    void admit(task& which);
-    bool settle_if_known(task& which);
+    void delay(task& held_task, state::delayed timers);
+    void admit(task& held_task);
+    bool settle_if_known(task& held_task);
 
     // dispatch.cpp: from the waiting state to a run
     bool dispatch(bool has_planned);
@@ -219,65 +219,67 @@ class scheduler {
     void count_start(std::size_t slot);
     void run(std::size_t slot, task& first, std::vector<delivery_number> batch = {});
     std::vector<delivery_number> batch_behind(const task& first) const;
-    bool may_share_run(const task& which) const;
+    bool may_share_run(const task& held_task) const;
     std::uint64_t batch_size(std::size_t queue) const;
     std::uint64_t task_limit() const;
     time_point batch_due_at(const task& first) const;
     bool needs_turn(std::size_t queue) const;
     task* find_suspect();
-    bool is_surplus(const task& which) const;
+    bool is_surplus(const task& held_task) const;
     void hand_back_surplus();
 
     // results.cpp: from the end of a run to an outcome
     void on_run_ended(std::size_t slot, const run_result& result);
     void on_batch_ended(std::size_t slot, const run_result& result);
-    void restart_later(task& which, std::size_t slot, const run_result& result);
-    void on_signalled(task& which, std::size_t slot, const run_result& result);
-    void end_with_worker(task& which, const run_result& result);
-    void fail(task& which, run_result result);
-    void ask_for_drain(const task& which, const std::string& reason,
+    void restart_later(task& held_task, std::size_t slot, const run_result& result);
+    void on_signalled(task& held_task, std::size_t slot, const run_result& result);
+    void end_with_worker(task& held_task, const run_result& result);
+    void fail(task& held_task, run_result result);
+    void ask_for_drain(const task& held_task, const std::string& reason,
                        std::optional<int> exit_status);
     void count_for_breaker(std::size_t queue, const task_end& end);
 
     // endings.cpp: from an outcome to the acknowledgement
-    void complete(task& which, task_end end, run_result result, std::vector<outgoing> copies);
-    bool may_leave_slot(const task& which, const state::completing& attempt) const;
-    void stall(task& which);
+    void complete(task& held_task, task_end end, run_result result, std::vector<outgoing> copies);
+    bool may_leave_slot(const task& held_task, const state::completing& attempt) const;
+    void stall(task& held_task);
     outbox::deadlines deadlines_after_stop() const;
-    void hand_back(task& which, std::optional<std::chrono::milliseconds> ran_for);
-    void give_up(task& which);
-    void publish(task& which, std::vector<outgoing> messages, outbox::deadlines until);
+    void hand_back(task& held_task, std::optional<std::chrono::milliseconds> ran_for);
+    void give_up(task& held_task);
+    void publish(task& held_task, std::vector<outgoing> messages, outbox::deadlines time_limits);
     void on_outbox_result(const outbox::result& result);
-    void on_postponed(task& which, bool is_confirmed);
-    void on_completed(task& which, const outbox::result& result);
-    void on_copied(task& which, const state::completing& attempt);
-    void on_result_refused(task& which, state::completing& attempt, outbox::deadlines until);
-    void publish_results(task& which, state::completing& attempt, outbox::deadlines until);
-    void on_returned(task& which, bool is_confirmed);
-    void finish(task& which, task_end end, std::optional<int> exit_status = {});
-    task_outcome finish_unclaimed(task& which, task_outcome outcome);
-    void leave_slot(const task& which);
-    void settle(const claim& by, bool requeues, std::optional<awaited_ack> awaited = {});
-    bool remember_finished(const task_name& which, bool may_be_settled = true);
+    void on_postponed(task& held_task, bool is_confirmed);
+    void on_completed(task& held_task, const outbox::result& result);
+    void on_copied(task& held_task, const state::completing& attempt);
+    void on_result_refused(task& held_task, state::completing& attempt,
+                           outbox::deadlines time_limits);
+    void publish_results(task& held_task, state::completing& attempt,
+                         outbox::deadlines time_limits);
+    void on_returned(task& held_task, bool is_confirmed);
+    void finish(task& held_task, task_end end, std::optional<int> exit_status = {});
+    task_outcome finish_unclaimed(task& held_task, task_outcome outcome);
+    void leave_slot(const task& held_task);
+    void settle(const claim& task_claim, bool requeues, std::optional<awaited_ack> awaited = {});
+    bool remember_finished(const task_name& name, bool may_be_settled = true);
 
     // cancellation.cpp
     void end_cancelled(task& cancelled, const run_result& run);
 
     // long_tasks.cpp: runs that outlast the broker's consumer timeout
-    void on_ack_deadline(task& which, claim& by);
-    void advance_lease(task& which);
+    void on_ack_deadline(task& held_task, claim& task_claim);
+    void advance_lease(task& held_task);
     task* task_of_lease(std::uint64_t lease);
     void on_original_acknowledged(std::uint64_t lease, bool is_sent);
     void on_original_settled(std::uint64_t lease, bool is_certain);
-    void end_lease(task& which, leases::aim aim, std::optional<task_name> finished = {});
+    void end_lease(task& held_task, leases::aim aim, std::optional<task_name> finished = {});
 
     // interruptions.cpp: lost claims, and the worker's own end
-    void void_claim(task& which);
+    void void_claim(task& held_task);
     void void_claims(const std::function<bool(const origin&)>& are_lost,
                      const std::function<void(task&)>& on_active);
-    void on_claim_lost(task& which);
+    void on_claim_lost(task& held_task);
     void fetch_redeliveries();
-    void abandon(task& which, task_outcome outcome);
+    void abandon(task& held_task, task_outcome outcome);
     void begin_drain(bool runs_held_tasks);
 
     scheduler_options options_;

@@ -71,21 +71,24 @@ class shared_limiter {
         std::uint64_t possible = 0;
         std::uint64_t filling_count = 0;
         for (std::size_t queue = 0; queue < room.queues.size(); ++queue) {
-            const queue_capacity& own = room.queues[queue];
-            const std::uint64_t taken = own.held + own.incoming;
-            const std::uint64_t all = taken + source.backlog(queue, now);
-            const bool is_probing = all > taken && !source.expects_tasks(queue);
-            const bool may_be_partial = room.is_draining || all >= room.task_limit || is_probing ||
-                                        own.incoming > 0 || source.is_batch_due(room, queue, now);
+            const queue_capacity& queue_room = room.queues[queue];
+            const std::uint64_t taken = queue_room.held + queue_room.incoming;
+            const std::uint64_t task_count = taken + source.backlog(queue, now);
+            const bool is_probing = task_count > taken && !source.expects_tasks(queue);
+            const bool may_be_partial = room.is_draining || task_count >= room.task_limit ||
+                                        is_probing || queue_room.incoming > 0 ||
+                                        source.is_batch_due(room, queue, now);
             const std::uint64_t runs =
-                std::min(may_be_partial ? batches_for(all, own.batch_size) : all / own.batch_size,
-                         own.run_limit);
+                std::min(may_be_partial ? batches_for(task_count, queue_room.batch_size)
+                                        : task_count / queue_room.batch_size,
+                         queue_room.run_limit);
             const std::uint64_t taken_runs =
-                std::min(batches_for(taken, own.batch_size), own.run_limit);
-            result.has_tasks = result.has_tasks || own.held > 0 || source.expects_tasks(queue);
-            result.running += own.running;
+                std::min(batches_for(taken, queue_room.batch_size), queue_room.run_limit);
+            result.has_tasks =
+                result.has_tasks || queue_room.held > 0 || source.expects_tasks(queue);
+            result.running += queue_room.running;
             result.taken += std::min(taken_runs, runs);
-            filling_count += own.needs_turn ? 0 : saturating_sub(taken_runs, runs);
+            filling_count += queue_room.needs_turn ? 0 : saturating_sub(taken_runs, runs);
             possible += runs;
         }
         result.taken = std::min(result.taken, saturating_sub(slot_count_, result.running));

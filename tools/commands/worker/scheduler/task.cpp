@@ -20,13 +20,14 @@ timer timer_of_state(const task_state& current) {
 
 } // namespace
 
-timer next_timer(const task& of) {
-    const timer own = timer_of_state(of.state);
-    const bool is_leaving = of.is<state::postponing>() || of.is<state::returning>();
-    const bool may_be_late = of.claim && !of.claim->is_overdue && of.lease == 0 && !is_leaving;
-    if (may_be_late && of.claim->renew_at <= own.at)
-        return {timer_name::ack_deadline, of.claim->renew_at};
-    return own;
+timer next_timer(const task& held_task) {
+    const timer state_timer = timer_of_state(held_task.state);
+    const bool is_leaving = held_task.is<state::postponing>() || held_task.is<state::returning>();
+    const bool may_be_late =
+        held_task.claim && !held_task.claim->is_overdue && held_task.lease == 0 && !is_leaving;
+    if (may_be_late && held_task.claim->renew_at <= state_timer.at)
+        return {timer_name::ack_deadline, held_task.claim->renew_at};
+    return state_timer;
 }
 
 } // namespace taskwire::tools::scheduling

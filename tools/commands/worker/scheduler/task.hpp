@@ -177,6 +177,6 @@ struct timer {
 };
 
 /// The timer of a task that expires first. The outbox and the leases have their own.
-timer next_timer(const task& of);
+timer next_timer(const task& held_task);
 
 } // namespace taskwire::tools::scheduling

@@ -20,16 +20,16 @@ task_history::task_history(const scheduler_options& options, std::size_t consume
       evidence_(options.queue_count(),
                 options.prefetches() ? crash_evidence(options.slot_count) : crash_evidence()) {}
 
-std::deque<task_history::unproven_ack>& task_history::acks_of(const origin& from) {
-    return acks_[from.consumer.value_or(consumer_count_ + from.queue)];
+std::deque<task_history::unproven_ack>& task_history::acks_of(const origin& source) {
+    return acks_[source.consumer.value_or(consumer_count_ + source.queue)];
 }
 
-void task_history::on_ack_sent(const origin& from, task_identity task, time_point now) {
-    acks_of(from).push_back({std::move(task), now});
+void task_history::on_ack_sent(const origin& source, task_identity task, time_point now) {
+    acks_of(source).push_back({std::move(task), now});
 }
 
-void task_history::on_delivery(const origin& from, std::size_t credit) {
-    for (auto& acks = acks_of(from); acks.size() > credit;)
+void task_history::on_delivery(const origin& source, std::size_t credit) {
+    for (auto& acks = acks_of(source); acks.size() > credit;)
         acks.pop_front();
 }
 
@@ -38,8 +38,8 @@ void task_history::on_answer(std::size_t queue, time_point asked_at) {
         acks.pop_front();
 }
 
-void task_history::on_channel_lost(const origin& from, time_point now) {
-    on_lost(acks_of(from), now);
+void task_history::on_channel_lost(const origin& source, time_point now) {
+    on_lost(acks_of(source), now);
 }
 
 void task_history::on_disconnected(time_point now) {

@@ -23,12 +23,12 @@ class task_history {
 
     // AMQP has no reply to an acknowledgement; only later traffic proves that it has arrived. If
     // its channel is lost before that, the task is added to finished().
-    void on_ack_sent(const origin& from, task_identity task, time_point now);
+    void on_ack_sent(const origin& source, task_identity task, time_point now);
     /// A delivery uses the credit of an acknowledgement. The consumer has `credit` left.
-    void on_delivery(const origin& from, std::size_t credit);
+    void on_delivery(const origin& source, std::size_t credit);
     /// The broker has answered a poll or a fetch.
     void on_answer(std::size_t queue, time_point asked_at);
-    void on_channel_lost(const origin& from, time_point now);
+    void on_channel_lost(const origin& source, time_point now);
     void on_disconnected(time_point now);
     finished_tasks& finished() { return finished_; }
 
@@ -52,7 +52,7 @@ class task_history {
         std::uint64_t count;
     };
 
-    std::deque<unproven_ack>& acks_of(const origin& from);
+    std::deque<unproven_ack>& acks_of(const origin& source);
     void on_lost(std::deque<unproven_ack>& acks, time_point now);
 
     std::size_t consumer_count_;

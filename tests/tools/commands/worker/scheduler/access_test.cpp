@@ -5,10 +5,10 @@ namespace taskwire::tools::scheduling {
 namespace {
 
 /// Lets a worker with two queues find them empty, beside another worker's consumers.
-fixture& poll_empty_queues(fixture& at) {
-    for (const action::poll& each : at.all<action::poll>())
-        at.tasks.on_polled(each.queue, queue_counts{.consumers = 1}, at.now);
-    return at.read();
+fixture& poll_empty_queues(fixture& worker) {
+    for (const action::poll& each : worker.all<action::poll>())
+        worker.tasks.on_polled(each.queue, queue_counts{.consumers = 1}, worker.now);
+    return worker.read();
 }
 
 std::vector<std::size_t> prefetches_of(const scheduler_options& options) {
@@ -43,66 +43,69 @@ TEST_SUITE("consumers of several queues") {
     }
 
     TEST_CASE("leave a polled queue only its own share of the prefetch") {
-        fixture at({.slot_count = 2, .prefetch = 64, .weights = {3, 1}},
-                   {{}, {.is_complete = false}});
-        CHECK(at.answer_polls({0, 999}).one<action::fetch>().count == 16);
+        fixture worker({.slot_count = 2, .prefetch = 64, .weights = {3, 1}},
+                       {{}, {.is_complete = false}});
+        CHECK(worker.answer_polls({0, 999}).one<action::fetch>().count == 16);
     }
 
     TEST_CASE("fetch a task, if they can extend its timeout") {
         for (const bool can_extend : {false, true}) {
-            fixture at({.weights = {1, 1}}, {{.is_quorum = true}, {}});
-            at.tasks.on_connected(can_extend, at.now);
-            CHECK(at.answer_polls({1, 0}).one<action::fetch>().uses_consumer == can_extend);
+            fixture worker({.weights = {1, 1}}, {{.is_quorum = true}, {}});
+            worker.tasks.on_connected(can_extend, worker.now);
+            CHECK(worker.answer_polls({1, 0}).one<action::fetch>().uses_consumer == can_extend);
         }
     }
 }
 
 TEST_SUITE("a worker with one queue and --poll") {
     TEST_CASE("leaves all tasks in the broker until a batch is full") {
-        fixture at({.batch_size = 3, .prefetch = 3, .batch_wait = 10min, .always_polls = true});
-        CHECK(at.has_no<action::subscribe>());
-        CHECK(at.answer_polls({2}).has_no<action::fetch>());
-        CHECK(at.after(1s).answer_polls({3}).one<action::fetch>().count == 1);
+        fixture worker({.batch_size = 3, .prefetch = 3, .batch_wait = 10min, .always_polls = true});
+        CHECK(worker.has_no<action::subscribe>());
+        CHECK(worker.answer_polls({2}).has_no<action::fetch>());
+        CHECK(worker.after(1s).answer_polls({3}).one<action::fetch>().count == 1);
     }
 
     TEST_CASE("uses no consumer to extend the timeout of a task") {
-        fixture at({.always_polls = true}, {{.is_quorum = true}});
-        at.tasks.on_connected(true, at.now);
-        CHECK_FALSE(at.answer_polls({1}).one<action::fetch>().uses_consumer);
+        fixture worker({.always_polls = true}, {{.is_quorum = true}});
+        worker.tasks.on_connected(true, worker.now);
+        CHECK_FALSE(worker.answer_polls({1}).one<action::fetch>().uses_consumer);
     }
 }
 
 TEST_SUITE("a queue that may be federated") {
     TEST_CASE("gets a consumer for each spare slot, every ten seconds") {
-        fixture at({.weights = {1, 1}});
+        fixture worker({.weights = {1, 1}});
         for (const auto pause : {2s, 8s, 10s}) {
-            CHECK(poll_empty_queues(poll_empty_queues(at).after(pause - 1s)).actions.empty());
-            poll_empty_queues(at.after(1s));
+            CHECK(poll_empty_queues(poll_empty_queues(worker).after(pause - 1s)).actions.empty());
+            poll_empty_queues(worker.after(1s));
             for (const std::size_t queue : {0U, 1U}) {
-                const auto fetch = at.one<action::fetch>();
+                const auto fetch = worker.one<action::fetch>();
                 CHECK((fetch.queue == queue && fetch.uses_consumer && fetch.count == 1));
-                at.tasks.on_fetched(fetch, std::nullopt, at.now);
-                at.read();
+                worker.tasks.on_fetched(fetch, std::nullopt, worker.now);
+                worker.read();
             }
         }
     }
 
     TEST_CASE("gets the next one soon, as long as they bring tasks") {
-        fixture at({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
-        at.end(poll_empty_queues(poll_empty_queues(at).after(2s)).answer_fetch("pulled", 0));
-        const auto next = poll_empty_queues(at.after(poller::upstream_time)).one<action::fetch>();
-        at.tasks.on_fetched(next, std::nullopt, at.now);
-        CHECK(poll_empty_queues(at.after(4s)).actions.empty());
+        fixture worker({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
+        worker.end(
+            poll_empty_queues(poll_empty_queues(worker).after(2s)).answer_fetch("pulled", 0));
+        const auto next =
+            poll_empty_queues(worker.after(poller::upstream_time)).one<action::fetch>();
+        worker.tasks.on_fetched(next, std::nullopt, worker.now);
+        CHECK(poll_empty_queues(worker.after(4s)).actions.empty());
     }
 
     TEST_CASE("gets it only once it has shown a leader") {
         for (const bool has_leader : {false, true}) {
-            fixture at({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
+            fixture worker({.weights = {1, 1}}, {{}, {.is_auto_delete = true}});
             const auto probe =
-                at.answer_polls({0, 0}).after(2s).answer_polls({0, 0}).one<action::fetch>();
+                worker.answer_polls({0, 0}).after(2s).answer_polls({0, 0}).one<action::fetch>();
             CHECK(probe.is_probe);
-            at.tasks.on_fetched(probe, has_leader ? std::optional(0U) : std::nullopt, at.now);
-            CHECK(at.read().has_no<action::fetch>() == !has_leader);
+            worker.tasks.on_fetched(probe, has_leader ? std::optional(0U) : std::nullopt,
+                                    worker.now);
+            CHECK(worker.read().has_no<action::fetch>() == !has_leader);
         }
     }
 
@@ -121,20 +124,20 @@ TEST_SUITE("a queue that may be federated") {
         SUBCASE("if its traits are unknown") {
             traits.is_complete = false;
         }
-        fixture at(options, {traits, traits});
-        CHECK(poll_empty_queues(poll_empty_queues(at).after(1min)).actions.empty());
+        fixture worker(options, {traits, traits});
+        CHECK(poll_empty_queues(poll_empty_queues(worker).after(1min)).actions.empty());
     }
 }
 
 TEST_CASE("a worker that drains fetches its own task again after a reconnect") {
-    fixture at({.task_count_max = 1});
-    const auto task = at.deliver("a");
-    at.tasks.on_disconnected(at.now);
-    at.unsubscribe().tasks.on_connected(false, at.now);
-    const auto again = at.after(200ms).answer_polls({5}).answer_fetch("a", 4, true);
-    CHECK(at.emits(event_kind::runs_already));
-    CHECK(at.after(1min).actions.empty());
-    CHECK(at.end(task).one<action::settle>().delivery == again);
+    fixture worker({.task_count_max = 1});
+    const auto task = worker.deliver("a");
+    worker.tasks.on_disconnected(worker.now);
+    worker.unsubscribe().tasks.on_connected(false, worker.now);
+    const auto again = worker.after(200ms).answer_polls({5}).answer_fetch("a", 4, true);
+    CHECK(worker.emits(event_kind::runs_already));
+    CHECK(worker.after(1min).actions.empty());
+    CHECK(worker.end(task).one<action::settle>().delivery == again);
 }
 
 } // namespace taskwire::tools::scheduling

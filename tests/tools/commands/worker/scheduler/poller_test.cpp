@@ -17,7 +17,7 @@ struct backlog {
         tasks.on_connected(true, now);
         while (count < 3'500) {
             while (const auto next = tasks.next_action())
-                std::visit([this](const auto& what) { this->execute(what); }, *next);
+                std::visit([this](const auto& request) { this->execute(request); }, *next);
             REQUIRE((!events.empty() || tasks.deadline() != never));
             if (events.empty() || tasks.deadline() < events.begin()->first) {
                 tasks.on_deadline(now = tasks.deadline());
@@ -29,25 +29,25 @@ struct backlog {
         }
     }
 
-    void execute(const action::poll& what) {
+    void execute(const action::poll& request) {
         events.emplace(now + 2ms,
-                       [=, this] { tasks.on_polled(what.queue, queue_counts{999}, now); });
+                       [=, this] { tasks.on_polled(request.queue, queue_counts{999}, now); });
     }
-    void execute(const action::fetch& what) {
+    void execute(const action::fetch& request) {
         events.emplace(now + 2ms, [=, this] {
-            for (std::size_t left = what.count; left > 0; --left)
-                queues[tasks.on_delivery({what.queue}, {}, now)] = what.queue;
-            tasks.on_fetched(what, 999, now);
+            for (std::size_t left = request.count; left > 0; --left)
+                queues[tasks.on_delivery({request.queue}, {}, now)] = request.queue;
+            tasks.on_fetched(request, 999, now);
         });
     }
-    void execute(const action::run& what) {
-        const std::size_t queue = queues.at(what.task);
+    void execute(const action::run& request) {
+        const std::size_t queue = queues.at(request.task);
         ++started[queue];
         ++count;
         if (queue == 0)
             gap_max = std::max(gap_max, now - std::exchange(first_at, now));
         events.emplace(now + work[queue],
-                       [=, this] { tasks.on_runs_ended({&what.slot, 1}, {}, now); });
+                       [=, this] { tasks.on_runs_ended({&request.slot, 1}, {}, now); });
     }
     static void execute(const action::publish&) { FAIL("a task was taken for nothing"); }
     static void execute(const auto&) {}
@@ -121,70 +121,70 @@ TEST_SUITE("weights") {
 
 TEST_SUITE("poller") {
     TEST_CASE("fetches only for a free slot, after it has heard from the higher queue") {
-        fixture at({.weights = {1, 1}, .is_strict = true});
-        at.tasks.on_polled(1, queue_counts{9}, at.now);
-        CHECK(at.read().has_no<action::fetch>());
-        at.tasks.on_polled(0, queue_counts{0}, at.now);
-        const auto low = at.read().answer_fetch("low", 8);
-        CHECK(at.after(2s).answer_polls({1, 8}).has_no<action::fetch>());
-        CHECK(at.after(1s).end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
+        fixture worker({.weights = {1, 1}, .is_strict = true});
+        worker.tasks.on_polled(1, queue_counts{9}, worker.now);
+        CHECK(worker.read().has_no<action::fetch>());
+        worker.tasks.on_polled(0, queue_counts{0}, worker.now);
+        const auto low = worker.read().answer_fetch("low", 8);
+        CHECK(worker.after(2s).answer_polls({1, 8}).has_no<action::fetch>());
+        CHECK(worker.after(1s).end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
     }
 
     TEST_CASE("--strict polls again before a free slot goes to a lower queue") {
-        fixture at({.weights = {1, 1}, .is_strict = true});
-        const auto low = at.answer_polls({0, 9}).answer_fetch("low", 8);
-        CHECK(at.end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
+        fixture worker({.weights = {1, 1}, .is_strict = true});
+        const auto low = worker.answer_polls({0, 9}).answer_fetch("low", 8);
+        CHECK(worker.end(low).answer_polls({1, 8}).one<action::fetch>().queue == 0);
     }
 
     TEST_CASE("--strict waits for the first delivery of a higher queue that has a consumer") {
-        fixture at({.weights = {1, 1}, .is_strict = true}, {single_active, {}});
-        CHECK(at.answer_polls({0, 9}).has_no<action::fetch>());
-        CHECK(at.after(250ms).answer_polls({0, 9}).one<action::fetch>().queue == 1);
+        fixture worker({.weights = {1, 1}, .is_strict = true}, {single_active, {}});
+        CHECK(worker.answer_polls({0, 9}).has_no<action::fetch>());
+        CHECK(worker.after(250ms).answer_polls({0, 9}).one<action::fetch>().queue == 1);
     }
 
     TEST_CASE("--strict holds a delivered task back while one of a higher queue is fetched") {
         scheduler_options options = with_slots(2);
         options.weights = {1, 1};
         options.is_strict = true;
-        fixture at(options, {{}, single_active});
-        at.answer_polls({0, 0}).now += poller::count_lifetime;
-        at.deliver("low", 1);
-        CHECK(at.answer_polls({1, 0}).has_no<action::run>());
-        const auto high = at.answer_fetch("high", 0);
-        const auto runs = at.all<action::run>();
+        fixture worker(options, {{}, single_active});
+        worker.answer_polls({0, 0}).now += poller::count_lifetime;
+        worker.deliver("low", 1);
+        CHECK(worker.answer_polls({1, 0}).has_no<action::run>());
+        const auto high = worker.answer_fetch("high", 0);
+        const auto runs = worker.all<action::run>();
         REQUIRE(runs.size() == 2);
         CHECK(runs.front().task == high);
     }
 
     TEST_CASE("polls idle queues less and less often") {
-        fixture at({.weights = {1, 1}});
+        fixture worker({.weights = {1, 1}});
         for (const auto pause : {5ms, 10ms, 20ms, 40ms, 80ms, 160ms, 250ms, 250ms}) {
-            CHECK(at.answer_polls({0, 0}).after(pause - 1ms).has_no<action::poll>());
-            CHECK(at.after(1ms).all<action::poll>().size() == 2);
+            CHECK(worker.answer_polls({0, 0}).after(pause - 1ms).has_no<action::poll>());
+            CHECK(worker.after(1ms).all<action::poll>().size() == 2);
         }
     }
 
     TEST_CASE("a queue that does not answer holds the others up once, for a second") {
-        fixture at({.weights = {1, 1}, .is_strict = true});
-        at.tasks.on_polled(1, queue_counts{9}, at.now);
-        CHECK(at.after(999ms).has_no<action::fetch>());
-        const auto task = at.after(1ms).answer_polls({0, 9}).answer_fetch("a", 8);
-        CHECK(at.after(1s).end(task).answer_polls({0, 8}).one<action::fetch>().queue == 1);
+        fixture worker({.weights = {1, 1}, .is_strict = true});
+        worker.tasks.on_polled(1, queue_counts{9}, worker.now);
+        CHECK(worker.after(999ms).has_no<action::fetch>());
+        const auto task = worker.after(1ms).answer_polls({0, 9}).answer_fetch("a", 8);
+        CHECK(worker.after(1s).end(task).answer_polls({0, 8}).one<action::fetch>().queue == 1);
     }
 
     TEST_CASE("a fetch that is not answered gives up its slot after a second") {
-        fixture at({.weights = {1, 1}, .is_strict = true});
-        CHECK(at.answer_polls({9, 9}).one<action::fetch>().queue == 0);
-        CHECK(at.after(1s).answer_polls({9, 9}).one<action::fetch>().queue == 1);
+        fixture worker({.weights = {1, 1}, .is_strict = true});
+        CHECK(worker.answer_polls({9, 9}).one<action::fetch>().queue == 0);
+        CHECK(worker.after(1s).answer_polls({9, 9}).one<action::fetch>().queue == 1);
     }
 
     TEST_CASE("probes a queue that claims to be empty, unless it has consumers") {
-        fixture at({.weights = {1, 1}, .polling = polling_only});
-        at.answer_polls({0, 0}).after(30s);
-        at.tasks.on_polled(0, queue_counts{.consumers = 1}, at.now);
-        at.tasks.on_polled(1, queue_counts{}, at.now);
-        CHECK(at.read().one<action::fetch>().queue == 1);
-        CHECK(at.one<action::fetch>().is_probe);
+        fixture worker({.weights = {1, 1}, .polling = polling_only});
+        worker.answer_polls({0, 0}).after(30s);
+        worker.tasks.on_polled(0, queue_counts{.consumers = 1}, worker.now);
+        worker.tasks.on_polled(1, queue_counts{}, worker.now);
+        CHECK(worker.read().one<action::fetch>().queue == 1);
+        CHECK(worker.one<action::fetch>().is_probe);
     }
 
     TEST_CASE("a probe that fails late does not restart the wait for a batch") {
@@ -192,135 +192,136 @@ TEST_SUITE("poller") {
         options.weights = {1, 1};
         options.batch_wait = 2s;
         options.polling = polling_only;
-        fixture at(options);
-        at.answer_polls({0, 0}).after(30s);
-        at.tasks.on_polled(0, queue_counts{}, at.now);
-        at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
-        const auto probe = at.read().one<action::fetch>();
-        CHECK(at.after(1s).answer_polls({1, 0}).has_no<action::fetch>());
-        at.after(1s).answer_polls({1, 0});
-        at.tasks.on_fetched(probe, std::nullopt, at.now);
-        CHECK(at.after(1s).answer_polls({1, 0}).one<action::fetch>().queue == 0);
+        fixture worker(options);
+        worker.answer_polls({0, 0}).after(30s);
+        worker.tasks.on_polled(0, queue_counts{}, worker.now);
+        worker.tasks.on_polled(1, queue_counts{.consumers = 1}, worker.now);
+        const auto probe = worker.read().one<action::fetch>();
+        CHECK(worker.after(1s).answer_polls({1, 0}).has_no<action::fetch>());
+        worker.after(1s).answer_polls({1, 0});
+        worker.tasks.on_fetched(probe, std::nullopt, worker.now);
+        CHECK(worker.after(1s).answer_polls({1, 0}).one<action::fetch>().queue == 0);
     }
 
     TEST_CASE("fetches from a queue only when its probe is answered") {
         auto options = with_slots(2);
         options.weights = {1, 1};
         options.polling = polling_only;
-        fixture at(options);
-        at.answer_polls({0, 0}).after(30s);
-        at.tasks.on_polled(0, queue_counts{}, at.now);
-        at.tasks.on_polled(1, queue_counts{.consumers = 1}, at.now);
-        const auto probe = at.read().one<action::fetch>();
-        CHECK(at.after(300ms).answer_polls({2, 0}).has_no<action::fetch>());
-        at.deliver(origin{.queue = 0}, task_facts{});
-        at.tasks.on_fetched(probe, 1, at.now);
-        CHECK(at.read().one<action::fetch>().queue == 0);
+        fixture worker(options);
+        worker.answer_polls({0, 0}).after(30s);
+        worker.tasks.on_polled(0, queue_counts{}, worker.now);
+        worker.tasks.on_polled(1, queue_counts{.consumers = 1}, worker.now);
+        const auto probe = worker.read().one<action::fetch>();
+        CHECK(worker.after(300ms).answer_polls({2, 0}).has_no<action::fetch>());
+        worker.deliver(origin{.queue = 0}, task_facts{});
+        worker.tasks.on_fetched(probe, 1, worker.now);
+        CHECK(worker.read().one<action::fetch>().queue == 0);
     }
 
     TEST_CASE("an open breaker stops only its own queue") {
-        fixture at({.weights = {1, 1}, .is_strict = true, .breaker_threshold = 1});
-        const auto task = at.answer_polls({9, 9}).answer_fetch("a", 8);
-        at.end(task, run_status::failed).publish(task);
-        CHECK(at.one<action::fetch>().queue == 1);
+        fixture worker({.weights = {1, 1}, .is_strict = true, .breaker_threshold = 1});
+        const auto task = worker.answer_polls({9, 9}).answer_fetch("a", 8);
+        worker.end(task, run_status::failed).publish(task);
+        CHECK(worker.one<action::fetch>().queue == 1);
     }
 
     TEST_CASE("a partial batch waits in the broker, while its slot serves another queue") {
         auto options = with_slots(1, 10);
         options.weights = {1, 1};
         options.is_strict = true;
-        fixture at(options);
+        fixture worker(options);
         SUBCASE("that has a full batch") {
-            CHECK(at.answer_polls({3, 10}).one<action::fetch>().queue == 1);
+            CHECK(worker.answer_polls({3, 10}).one<action::fetch>().queue == 1);
         }
         SUBCASE("until its wait is over") {
-            CHECK(at.answer_polls({3, 0}).has_no<action::fetch>());
-            CHECK(at.tasks.expects_tasks());
-            CHECK(at.after(1s).answer_polls({3, 10}).one<action::fetch>().queue == 0);
+            CHECK(worker.answer_polls({3, 0}).has_no<action::fetch>());
+            CHECK(worker.tasks.expects_tasks());
+            CHECK(worker.after(1s).answer_polls({3, 10}).one<action::fetch>().queue == 0);
         }
     }
 
     TEST_CASE("fills a batch in bulk from at most half of the ready tasks") {
         for (const auto& [ready, count] : {std::pair(1000U, 99U), {100U, 50U}}) {
-            fixture at(with_slots(1, 100));
-            at.deliver("a");
-            CHECK(at.answer_polls({ready}).one<action::fetch>().count == count);
+            fixture worker(with_slots(1, 100));
+            worker.deliver("a");
+            CHECK(worker.answer_polls({ready}).one<action::fetch>().count == count);
         }
     }
 
     TEST_CASE("counts again after half of a batch, because another worker may have the rest") {
-        fixture at(with_slots(1, 100));
-        at.deliver("a");
-        const auto half = at.answer_polls({100}).one<action::fetch>();
+        fixture worker(with_slots(1, 100));
+        worker.deliver("a");
+        const auto half = worker.answer_polls({100}).one<action::fetch>();
         for (std::size_t left = half.count; left > 0; --left)
-            at.deliver(origin{}, task_facts{});
-        at.tasks.on_fetched(half, std::nullopt, at.now);
-        REQUIRE(at.read().has_no<action::fetch>());
+            worker.deliver(origin{}, task_facts{});
+        worker.tasks.on_fetched(half, std::nullopt, worker.now);
+        REQUIRE(worker.read().has_no<action::fetch>());
         SUBCASE("and goes on if it is there") {
-            CHECK(at.answer_polls({50}).one<action::fetch>().count == 25);
+            CHECK(worker.answer_polls({50}).one<action::fetch>().count == 25);
         }
         SUBCASE("and starts on time if it is gone") {
-            CHECK(at.answer_polls({0}).has_no<action::fetch>());
-            CHECK(at.after(1s).answer_polls({0}).one<action::run>().batch.size() == 50);
+            CHECK(worker.answer_polls({0}).has_no<action::fetch>());
+            CHECK(worker.after(1s).answer_polls({0}).one<action::run>().batch.size() == 50);
         }
     }
 
     TEST_CASE("starts a batch that other workers have split when the burst ends") {
-        end_of_burst at(29);
+        end_of_burst worker(29);
         SUBCASE("with its own part") {
-            CHECK(at.answer_polls({0}).after(499ms).answer_polls({0}).has_no<action::run>());
-            CHECK(at.after(1ms).all<action::run>().size() == 1);
+            CHECK(worker.answer_polls({0}).after(499ms).answer_polls({0}).has_no<action::run>());
+            CHECK(worker.after(1ms).all<action::run>().size() == 1);
         }
         SUBCASE("with the tasks that are left, and lets the next partial batch wait") {
-            at.answer_polls({2}).after(500ms).answer_polls({2});
-            at.answer_fetch("x", 1);
-            at.answer_fetch("y", 0);
-            const auto part = at.one<action::run>();
+            worker.answer_polls({2}).after(500ms).answer_polls({2});
+            worker.answer_fetch("x", 1);
+            worker.answer_fetch("y", 0);
+            const auto part = worker.one<action::run>();
             CHECK(part.batch.size() == 2);
-            at.after(10ms).end(part.task).deliver("z");
-            CHECK(at.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
+            worker.after(10ms).end(part.task).deliver("z");
+            CHECK(worker.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
         }
         SUBCASE("but not while new tasks are filling it") {
             for (std::uint32_t ready = 0; ready < 9; ++ready) {
-                CHECK(at.answer_polls({ready}).actions.empty());
-                at.after(400ms);
+                CHECK(worker.answer_polls({ready}).actions.empty());
+                worker.after(400ms);
             }
         }
     }
 
     TEST_CASE("leaves a split batch for the next burst if bursts repeat within the batch wait") {
         for (const auto& [pause, run_count] : {std::pair(9min, 0U), {11min, 1U}}) {
-            end_of_burst at(29);
-            at.end(at.answer_polls({0}).after(500ms).answer_polls({0}).one<action::run>().task);
-            at.after(pause);
-            at.receive_burst(29);
-            at.answer_polls({0}).after(500ms).answer_polls({0});
-            CHECK(at.all<action::run>().size() == run_count);
+            end_of_burst worker(29);
+            worker.end(
+                worker.answer_polls({0}).after(500ms).answer_polls({0}).one<action::run>().task);
+            worker.after(pause);
+            worker.receive_burst(29);
+            worker.answer_polls({0}).after(500ms).answer_polls({0});
+            CHECK(worker.all<action::run>().size() == run_count);
         }
     }
 
     TEST_CASE("lets the rest of a burst wait if no other worker has taken tasks") {
-        end_of_burst at(18);
-        CHECK(at.answer_polls({8}).after(9min).answer_polls({8}).actions.empty());
+        end_of_burst worker(18);
+        CHECK(worker.answer_polls({8}).after(9min).answer_polls({8}).actions.empty());
     }
 
     TEST_CASE("lets a partial batch wait after a long run, whatever it has counted before") {
-        end_of_burst at(29, 1s);
-        CHECK(at.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
+        end_of_burst worker(29, 1s);
+        CHECK(worker.answer_polls({0}).after(9min).answer_polls({0}).has_no<action::run>());
     }
 
     TEST_CASE("uses no temporary consumer on an auto-delete queue that has no other") {
         auto options = with_slots(1, 100);
         options.weights = {1, 1};
-        fixture at(options, {{.is_auto_delete = true}, {}});
-        CHECK(at.answer_polls({1000, 0}).one<action::fetch>().count == 1);
+        fixture worker(options, {{.is_auto_delete = true}, {}});
+        CHECK(worker.answer_polls({1000, 0}).one<action::fetch>().count == 1);
     }
 
     TEST_CASE("takes nothing more for a slot whose partial batch runs") {
-        fixture at(with_slots(1, 100));
-        at.deliver("a");
-        CHECK(at.answer_polls({0}).after(1s).answer_polls({0}).all<action::run>().size() == 1);
-        CHECK(at.after(1min).actions.empty());
+        fixture worker(with_slots(1, 100));
+        worker.deliver("a");
+        CHECK(worker.answer_polls({0}).after(1s).answer_polls({0}).all<action::run>().size() == 1);
+        CHECK(worker.after(1min).actions.empty());
     }
 }
 
