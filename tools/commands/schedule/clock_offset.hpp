@@ -6,15 +6,16 @@ namespace taskwire::tools::schedule {
 
 inline constexpr std::chrono::seconds clock_tolerance{5};
 
-/// The broker has read its clock between two readings of this machine's.
+/// A reading of the broker's clock, taken between two readings of this machine's clock.
 struct clock_reading {
     instant before;
     instant broker;
     instant after;
 };
 
-/// What to add to this machine's time. The history cannot tell a fast clock from an outage, so the
-/// broker's clock decides. A slow answer proves nothing, and never makes a run early.
+/// Returns what to add to this machine's time. The history cannot distinguish a fast clock from an
+/// outage, so the broker's clock decides. The `current` offset stays unless the reading contradicts
+/// it. A slow answer contradicts nothing, and never makes a run early.
 inline std::chrono::seconds clock_offset(const clock_reading& reading,
                                          std::chrono::seconds current) {
     const auto fits = [&reading](std::chrono::seconds offset) {
@@ -34,7 +35,8 @@ class clock_tracker {
 
     /// What to add to this machine's time.
     std::chrono::seconds offset() const { return offset_; }
-    /// True if nothing shows which runs are due until the broker's clock has been read.
+    /// True if this machine's clock has jumped, so that no run is known to be due until the
+    /// broker's clock has been read.
     bool has_stepped() const { return has_stepped_; }
     bool needs_reading(steady_time now) const { return has_stepped_ || now >= read_again_at_; }
 
@@ -70,7 +72,7 @@ class clock_tracker {
 
   private:
     std::chrono::seconds offset_{0};
-    std::optional<std::chrono::nanoseconds> lead_; // of the system clock over the steady one
+    std::optional<std::chrono::nanoseconds> lead_; // system clock minus steady clock
     steady_time stepped_at_;
     steady_time read_again_at_;
     bool has_stepped_ = false;

@@ -18,7 +18,7 @@ constexpr std::uint64_t last_sunday = 7;
 struct cron_field {
     std::string_view name;
     number_range range;
-    std::string_view words = {}; // for the values from range.min on
+    std::string_view words = {}; // the names of the values, starting at range.min
 };
 
 constexpr std::array<cron_field, 5> cron_fields{

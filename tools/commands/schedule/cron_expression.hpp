@@ -8,11 +8,12 @@
 /// The syntax of WHEN: five cron fields, a nickname such as `@daily`, or `@every TIME`.
 namespace taskwire::tools::schedule {
 
-/// Parses the expression at the start of `text`, and removes it.
+/// Parses the expression at the start of `text`, and removes it from `text`.
 /// *Errors*: throws usage_error, which names the field.
 recurrence take_recurrence(std::string_view& text, const zone& local);
 
-/// True for the last word of `@every 5 minutes`, `@every 1h 30m` and `0 0 12 * * mon`.
+/// True if `word` looks like a further part of `expression`, as does the last word of `@every 5
+/// minutes`, `@every 1h 30m` and `0 0 12 * * mon`.
 bool may_continue(std::string_view expression, const std::string& word);
 
 /// True for a day of week such as `mon#1` or `5L`.

@@ -21,7 +21,8 @@ constexpr std::string_view quotes = "'\"";
 constexpr std::size_t key_size = 16;
 constexpr std::size_t entry_name_size_max = 100;
 
-/// What follows the times in an ordinary crontab, and is unlikely to name a queue.
+/// Commands and user names that follow the times in an ordinary crontab, and are unlikely to name a
+/// queue.
 constexpr std::string_view crontab_words =
     "root www-data nobody . [ bash bundle cd certbot chronic command curl docker echo env exec "
     "export find flock if ionice java logrotate mysql mysqldump nice node nohup npm perl pg_dump "
@@ -52,7 +53,7 @@ std::string_view take_name(std::string_view& text) {
 
 /// Removes and returns the NAME of `NAME: WHEN`; "" if the line starts with WHEN.
 std::string_view take_entry_name(std::string_view& line) {
-    // WHEN starts with one of these, and has no colon.
+    // WHEN starts with one of these characters, and has no colon.
     const bool may_be_when = line.find_first_of("0123456789*@") == 0;
     std::size_t colon = line.substr(0, line.find_first_of(blanks)).rfind(':');
     if (may_be_when && (colon == std::string_view::npos || colon + 1 != line.find_first_of(blanks)))
@@ -88,7 +89,8 @@ bool looks_like_command(std::string_view queue, std::string_view body) {
            is_one_of(crontab_words, queue) || (queue == "test" && body.starts_with('-'));
 }
 
-/// What a valid QUEUE was probably meant to be, and the remedy; "" if it looks like a queue.
+/// If a valid QUEUE looks like a mistake, returns what it was probably meant to be, and the remedy.
+/// Otherwise returns "".
 std::string_view doubt_about(const std::string& queue, std::string_view body) {
     if (looks_like_command(queue, body))
         return "a crontab's command or user; put a queue after WHEN, and let its worker run the "

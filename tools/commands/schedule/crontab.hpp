@@ -15,12 +15,13 @@ struct entry {
     std::string when_text = {};
     std::size_t line = 0; // 0 on the command line
 
-    /// All schedulers know the entry by this: a hash of its queue and name, or else `unnamed_key`.
+    /// Identifies the entry across schedulers: a hash of its queue and name, or `unnamed_key` if it
+    /// has no name.
     std::string key = {};
     std::string unnamed_key = {}; // a hash of its times, queue and body
     std::string times_hash = {};
 
-    /// For the log. It leaves out the body, which may be secret.
+    /// Describes the entry for the log. It leaves out the body, which may be secret.
     std::string label() const;
     /// The id of the task for the run at `time`.
     std::string task_id(instant time) const;

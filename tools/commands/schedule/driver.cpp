@@ -23,12 +23,14 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::size_t turn_count_max = 2;
-/// A queue whose turn does not come this soon waits for it among those that have failed.
+/// A healthy queue waits only this long for its turn. It then counts as failed, and waits longer
+/// without holding up the healthy queues.
 constexpr std::chrono::seconds first_wait_max{2};
-/// A turn that takes longer waits for a queue without a leader. Ending it would repeat its runs.
+/// A turn that takes longer is presumably waiting for a queue without a leader, and no longer
+/// counts towards turn_count_max. It is not aborted, because that would repeat its runs.
 constexpr std::chrono::seconds turn_time_max{45};
 constexpr std::chrono::seconds backoff_max{8};
-constexpr std::chrono::seconds reconnect_pause_max{1}; // runs are missed meanwhile
+constexpr std::chrono::seconds reconnect_pause_max{1}; // short, because an outage misses runs
 constexpr std::chrono::seconds stop_time_max{5};
 
 } // namespace
@@ -236,7 +238,7 @@ void driver::advance() {
         start_turns();
 }
 
-/// Queues that have failed take one turn at a time, which leaves the other to healthy queues.
+/// Only one failing queue takes a turn at a time, which leaves the second turn to healthy queues.
 void driver::start_turns() {
     const instant now = corrected_time();
     std::size_t count = 0;
@@ -288,7 +290,8 @@ asio::awaitable<void> driver::run_turn(std::string queue, lane& work) {
     }
     const bool was_nacked = work.active->was_nacked();
     work.active.reset();
-    // A channel that has met a queue without a leader nacks until the old leader's node is back.
+    // Once a channel has published to a queue without a leader, it gets nacks until the old
+    // leader's node is back. So the publisher is replaced.
     // Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
     const auto is_active = [](const auto& each) { return each.second.active != nullptr; };
     if (was_nacked && std::ranges::none_of(lanes_, is_active) && !pool_.is_short_of_channels())
@@ -302,7 +305,7 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     if (!work.is_prepared && has_entries) {
         const bool is_new = co_await work.active->prepare_queues(options_.shared, log_);
         work.is_new = work.is_new || is_new;
-        if (work.problem.empty()) // or its markers would pile up
+        if (work.problem.empty()) // not during repeated failures, or markers would pile up
             co_await work.active->await_leader();
         work.is_prepared = true;
     }
@@ -330,7 +333,8 @@ asio::awaitable<std::optional<advice>> driver::publish_due_runs(const std::strin
     co_return problem;
 }
 
-/// No queue argument overrides a policy that expires the history, and it leaves no trace.
+/// A policy can expire the history without a trace, and no queue argument overrides such a policy.
+/// So a missing history gets a warning, unless the state queue is new.
 void driver::report_missing_history(const std::string& queue, const lane& work) {
     const std::string state_queue = schedule_queue_of(queue);
     if (work.is_new && !work.has_history)
@@ -385,7 +389,7 @@ void driver::stop() {
     advance();
 }
 
-/// Does nothing yet while a turn has runs to record, and time to do so.
+/// Does nothing while a turn still has runs to record, until the stop deadline has passed.
 void driver::close() {
     const bool is_recording = std::ranges::any_of(lanes_, [](const auto& each) {
         return each.second.active && each.second.active->has_unrecorded_runs();

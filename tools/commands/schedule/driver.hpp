@@ -38,12 +38,12 @@ class driver {
         clock::time_point active_since = {};
         clock::time_point not_before = {};
         std::chrono::seconds backoff{0};
-        std::string problem;      // of the last turn
-        bool is_prepared = false; // its queues are known to exist
-        bool has_history = false; // this scheduler has stored one
-        bool is_new = false;      // this scheduler has created its state queue
-        bool is_starting = false; // it has had no turn since the program started
-        bool is_unusable = false; // its last turn found a mistake in the set-up
+        std::string problem;      // why the last turn failed; "" if it succeeded
+        bool is_prepared = false; // the work queue and the state queue are known to exist
+        bool has_history = false; // this scheduler has stored a history
+        bool is_new = false;      // this scheduler has created the state queue
+        bool is_starting = false; // no turn has succeeded since the program started
+        bool is_unusable = false; // the last turn found a mistake in the set-up
     };
 
     void load(const std::vector<entry>& entries, bool is_start);
@@ -83,7 +83,7 @@ class driver {
     connection_watch watch_;
     run_log run_log_;
     client broker_;
-    broker_version version_; // at the last turn
+    broker_version version_; // as of the last turn
     publisher publisher_;
     std::map<std::string, lane> lanes_; // by queue
     clock_tracker clock_;

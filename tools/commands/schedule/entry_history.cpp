@@ -6,7 +6,8 @@ namespace taskwire::tools::schedule {
 
 namespace {
 
-/// This bounds the history. Only a gap or another clock adds a range to an entry.
+/// This bounds the size of the history. An entry gets a further range only after a gap in its runs,
+/// or from a scheduler with a different clock.
 constexpr std::size_t range_count_max = 8;
 
 // The suffixes of notes, which docs/task-format.md describes.
@@ -95,8 +96,8 @@ const std::string& entry_history::leading_key() const {
     return was_unnamed ? source_.unnamed_key : source_.key;
 }
 
-/// Lists what named entries have added to the unnamed form. Without it, two entries that differ
-/// only in their names would suppress each other's runs.
+/// The key that lists the runs which named entries have added under the unnamed key. Without it,
+/// two entries that differ only in their names would suppress each other's runs.
 std::string entry_history::copies_key() const {
     return source_.unnamed_key + ".named";
 }

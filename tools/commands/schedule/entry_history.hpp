@@ -7,14 +7,15 @@
 
 namespace taskwire::tools::schedule {
 
-/// A range that ends further in the future was written by another clock, and is ignored.
+/// A range that ends more than this far in the future was written with a wrong clock, and is
+/// ignored.
 inline constexpr std::chrono::minutes clock_skew_max{1};
 
-/// One entry's part of a history. A named entry also reads and writes the runs of its unnamed form,
-/// so that each run is published once while only some schedulers have the name.
+/// One entry's part of a history. A named entry also reads and writes the runs under its unnamed
+/// key, so that each run is published once even while only some schedulers know the name.
 ///
-/// Other facts are stored as notes: empty ranges under the entry's key and a suffix. Release 0.3.0
-/// takes them for another scheduler's entries, and keeps them.
+/// Other facts are stored as notes: empty ranges under the entry's key plus a suffix. Release 0.3.0
+/// mistakes notes for another scheduler's entries, and therefore keeps them.
 /// *Lifetimes*: the arguments are borrowed.
 class entry_history {
   public:
@@ -23,10 +24,11 @@ class entry_history {
 
     bool is_published(instant run) const;
     std::optional<instant> last_run() const;
-    /// Up to when runs were published or skipped, by the ranges that had started at `time`.
+    /// The time up to which runs were published or skipped. Only ranges that had started by `time`
+    /// count.
     std::optional<instant> end(instant time = instant::max()) const;
-    /// True if runs after end() are owed. False if the entry is new, was removed, or was last
-    /// scheduled with other times.
+    /// True if the runs after end() still have to be published. False if the entry is new, was
+    /// removed, or was last scheduled with other times.
     bool is_scheduled() const;
     /// The end of the latest range, if that is too far in the future.
     std::optional<instant> other_clock() const;

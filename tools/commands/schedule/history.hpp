@@ -8,7 +8,8 @@
 
 namespace taskwire::tools::schedule {
 
-/// All runs of an entry in (after, until] are published. An empty range marks where it started.
+/// All runs of an entry in (after, until] are published. An empty range marks where the entry
+/// started.
 struct published_range {
     instant after;
     instant until;
@@ -18,7 +19,8 @@ struct published_range {
 /// scheduler that skips runs, or whose clock is ahead, does not make the others skip them.
 struct history {
     std::uint64_t revision = 0; // of several stored histories, the highest counts
-    /// By the keys of entry_history. Each has at least one range; the last one was written last.
+    /// The keys are those of entry_history. Each key has at least one range, and the most recently
+    /// written range comes last.
     std::map<std::string, std::vector<published_range>> ranges;
 
     /// The stored form, which docs/task-format.md describes.

@@ -129,7 +129,7 @@ entry parse_operands(std::vector<std::string> words, schedule_options& options) 
     return result;
 }
 
-/// Such a setting may be meant for the producer alone.
+/// Warns of a TTL that is set for all tools, because it may be meant for the producer alone.
 void warn_of_inherited_ttl(const command_line& line, schedule_options& options) {
     const auto source = line.inherited.find("--ttl");
     if (source == line.inherited.end() || !options.ttl || options.next_count ||

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// This bounds the history.
+/// The history keeps at most this many keys of entries that this scheduler does not have.
 constexpr std::size_t foreign_entry_count_max = 5000;
 
 /// The number of runs in (after, until], but at most `limit` + 1.
@@ -22,8 +22,8 @@ std::size_t count_runs(const recurrence& rule, instant after, instant until, std
     return count;
 }
 
-/// The last run in (after, until] that `kept` others follow; `after` if there is none. It bisects,
-/// because an outage can have millions of runs.
+/// Returns the run in (after, until] that is followed by exactly `kept` runs, or `after` if there
+/// is none. It bisects, because an outage can span millions of runs.
 instant skip_all_but(std::size_t kept, const recurrence& rule, instant after, instant until) {
     if (count_runs(rule, after, until, kept) <= kept)
         return after;
@@ -75,7 +75,8 @@ void planner::set_entries(const std::vector<entry>& entries, instant now, bool m
 
 planner::cursor planner::carry_over(cursor progress, const entry& edited, instant now) {
     if (edited.times_hash != progress.source->times_hash) {
-        // New times start from now, unless they share a run that is still to be published.
+        // Changed times apply from now, unless the next unpublished run is also due under the new
+        // times.
         const instant owed = progress.source->when.next(progress.done_until);
         const bool is_shared = owed <= now && edited.when.next(owed - 1s) == owed;
         progress.done_until = is_shared ? owed - 1s : now;
@@ -136,7 +137,7 @@ entry_plan planner::plan_entry(cursor& progress, entry_history& past, instant no
     past.on_turn(start);
     for (instant run = rule.next(start); run <= now; run = rule.next(run))
         if (past.is_published(run))
-            past.add_run(run); // another form of the entry may have published it
+            past.add_run(run); // it may be recorded only under the entry's other key
         else
             result.runs.push_back(run);
     return result;
@@ -150,7 +151,8 @@ void planner::record(const turn_plan& turn, history& shared) const {
     forget_oldest_entries(shared);
 }
 
-/// An entry that this scheduler lacks may be obsolete, or may belong to another scheduler.
+/// An entry that this scheduler does not have may be obsolete, or may belong to another scheduler.
+/// So such entries are dropped only when there are too many, oldest first.
 void planner::forget_oldest_entries(history& shared) const {
     std::set<std::string> own_keys;
     for (const auto& [key, progress] : cursors_)

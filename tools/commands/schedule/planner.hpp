@@ -8,7 +8,8 @@ namespace taskwire::tools::schedule {
 
 /// The limit of `--catch-up all`, for each entry.
 inline constexpr std::size_t catch_up_max = 1000;
-/// A run that is later than this counts as missed. The broker drops a frozen scheduler sooner.
+/// A run that is later than this counts as missed. The broker drops a frozen scheduler in less
+/// time, so waiting for its turn to end misses no run.
 inline constexpr std::chrono::minutes lateness_max{5};
 
 struct skipped_runs {
@@ -52,11 +53,12 @@ class planner {
   public:
     explicit planner(std::size_t catch_up) : catch_up_(catch_up) {}
 
-    /// Entries that stay keep their place, also if they gain or lose a name. New ones start from
-    /// `now`, or if they `may_resume`, from where the history ends. It may be called during a turn.
+    /// Entries that remain keep their progress, even if they gain or lose a name. New entries start
+    /// from `now` or, if `may_resume`, from the end of their history. This may be called during a
+    /// turn.
     void set_entries(const std::vector<entry>& entries, instant now, bool may_resume);
     void on_connected(instant now) { connected_at_ = now; }
-    /// The times that set_entries() and on_connected() got need `change` added.
+    /// Adds `change` to the times that were passed to set_entries() and on_connected().
     void on_clock_corrected(std::chrono::seconds change);
 
     bool is_empty() const { return cursors_.empty(); }
@@ -73,8 +75,8 @@ class planner {
         std::shared_ptr<const entry> source;
         instant done_until;
         bool may_resume = false;
-        bool has_had_turn = false;  // which checks the clock
-        bool is_in_history = false; // in its present form
+        bool has_had_turn = false;  // a turn has checked the clock, so `done_until` is right
+        bool is_in_history = false; // the history knows the entry in its present form
         instant due_at = {};
 
         bool has_clock_gone_back(instant now) const { return done_until > now + clock_skew_max; }
@@ -90,7 +92,7 @@ class planner {
     std::size_t catch_up_;
     instant connected_at_ = {};
     std::map<std::string, cursor> cursors_;             // by entry::key
-    std::vector<std::shared_ptr<const entry>> removed_; // until the history has noted that
+    std::vector<std::shared_ptr<const entry>> removed_; // until the history records their removal
 };
 
 } // namespace taskwire::tools::schedule

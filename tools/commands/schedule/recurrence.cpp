@@ -30,7 +30,8 @@ bool matches_day(const cron_pattern& pattern, std::chrono::sys_days day) {
            (pattern.takes_either_day ? by_date || by_weekday : by_date && by_weekday);
 }
 
-/// The first match from `earliest` on, or instant::max(). Both are readings of the local clock.
+/// The first match from `earliest` on, or instant::max(). The argument and the result are local
+/// times.
 instant first_match(const cron_pattern& pattern, instant earliest) {
     auto time = std::chrono::ceil<std::chrono::minutes>(earliest);
     while (time < earliest + calendar_cycle) {

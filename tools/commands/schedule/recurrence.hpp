@@ -13,7 +13,8 @@ struct cron_pattern {
 
     static constexpr std::size_t last_day = 0;  // in `days`
     static constexpr std::size_t last_week = 6; // for nth_weekday()
-    /// The bit in `weekdays` for a month's first to fifth such day, or for its last one.
+    /// The bit in `weekdays` for the first to fifth `weekday` of a month, or with `last_week` for
+    /// the last one.
     static constexpr std::size_t nth_weekday(std::size_t week, std::size_t weekday) {
         return 8 * week + weekday;
     }
@@ -38,7 +39,7 @@ struct recurrence {
     std::variant<cron_pattern, std::chrono::seconds> rule;
     zone local = {};
 
-    /// The first run later than `after`; instant::max() if clock changes skip all of them.
+    /// The first run later than `after`; instant::max() if clock changes skip every run.
     instant next(instant after) const;
     /// The same text for every spelling of a rule. Task ids depend on it, so it never changes.
     std::string canonical() const;

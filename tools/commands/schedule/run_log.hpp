@@ -13,7 +13,7 @@ class run_log {
 
     void on_loaded(const std::vector<entry>& entries, instant now);
     void on_published(const turn_plan& turn);
-    /// `shared` also has the runs of other schedulers.
+    /// Takes each entry's last run from `shared`, which includes the runs of other schedulers.
     void on_recorded(const turn_plan& turn, history& shared);
 
     /// In the text format of Prometheus.

@@ -100,7 +100,8 @@ asio::awaitable<void> turn::declare_state_queue(bool exists) {
 }
 
 /// RabbitMQ 3.10 confirms a second declaration of a quorum queue before the queue has started.
-/// Until then it refuses messages, and a consumer costs the connection.
+/// Until then the queue nacks messages, and subscribing to it makes the broker close the
+/// connection.
 asio::awaitable<void> turn::await_leader() {
     const auto deadline = std::chrono::steady_clock::now() + leader_wait_max;
     wake_up pause(broker_.get_executor());
@@ -115,8 +116,9 @@ asio::awaitable<void> turn::await_leader() {
     }
 }
 
-/// Only a delivery shows that the turn is ours, so a first marker makes sure that there is one.
-/// The previous scheduler may store its history behind that marker, but not behind a second one.
+/// Only a delivery proves that this scheduler is the active consumer, so it publishes a first
+/// marker to be sure of a delivery. The previous scheduler may still store its history behind that
+/// marker. A second marker, published after the first delivery, therefore marks the end.
 asio::awaitable<history> turn::acquire(std::chrono::seconds wait_max) {
     const consumer_options unlimited{.prefetch_count = 0};
     require_connection();
@@ -159,7 +161,7 @@ asio::awaitable<std::optional<clock_reading>> turn::read_clock() {
     co_return clock_reading{before, stamp, current_time()};
 }
 
-/// Appends a marker, takes all messages before it, and returns it.
+/// Appends a marker, takes all messages before it, and returns the marker.
 asio::awaitable<delivery> turn::read_to_end() {
     const std::string nonce = uuid_source().next();
     co_await append(marker_type, nonce);

@@ -29,7 +29,7 @@ struct turn_error : std::runtime_error {
 /// *Errors*: throws turn_error or taskwire::error.
 class turn {
   public:
-    /// All turns use the `shared` publisher, which the first one opens. Besides that, a turn has
+    /// All turns use the `shared` publisher, which the first turn opens. Besides that, a turn uses
     /// one channel at a time.
     turn(client broker, publisher& shared, std::string queue);
 
@@ -45,7 +45,7 @@ class turn {
 
     /// Waits for the turn, and returns the history.
     asio::awaitable<history> acquire(std::chrono::seconds wait_max);
-    /// Returns nothing if the broker does not show its time.
+    /// Returns nothing if the broker does not return the marker that carries its time.
     asio::awaitable<std::optional<clock_reading>> read_clock();
     /// Publishes runs until one fails or the turn's time is up, and sets their `confirmed`. Returns
     /// the failure, if any.
@@ -56,11 +56,12 @@ class turn {
     /// Ends the turn, also after an error.
     asio::awaitable<void> close();
 
-    /// The connection is lost. The client would resume on the next one, but by then the turn may
-    /// be another scheduler's, so nothing more is published.
+    /// Call this when the connection is lost. The client would resume publishing after it
+    /// reconnects, but by then another scheduler may have the turn, so nothing more is published.
     void revoke();
     bool is_revoked() const { return is_revoked_; }
-    /// True from the first task until the history is stored: ending the turn now repeats runs.
+    /// True from the first published task until the history is stored. Ending the turn in that time
+    /// repeats runs.
     bool has_unrecorded_runs() const { return has_unrecorded_runs_; }
     /// True if the broker has nacked one of its messages.
     bool was_nacked() const { return was_nacked_; }
@@ -81,7 +82,7 @@ class turn {
     std::string queue_;
     std::string state_queue_;
     consumer consumer_;
-    asio::cancellation_signal abort_open_; // of the consumer
+    asio::cancellation_signal abort_open_; // cancels the opening of the consumer
     delivery_id last_read_;
     history latest_;
     bool is_revoked_ = false;

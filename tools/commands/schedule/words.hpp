@@ -13,7 +13,7 @@ inline void skip_blanks(std::string_view& text) {
     text.remove_prefix(std::min(text.find_first_not_of(blanks), text.size()));
 }
 
-/// Removes and returns what comes before the first of `separators`, and removes that, too.
+/// Returns the text before the first of `separators`, and removes that text and the separator.
 inline std::string_view take_until(std::string_view& text, std::string_view separators) {
     const std::string_view part = text.substr(0, text.find_first_of(separators));
     text.remove_prefix(std::min(part.size() + 1, text.size()));

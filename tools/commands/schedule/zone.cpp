@@ -48,7 +48,8 @@ std::chrono::seconds zone::offset_at(instant time) const {
     return std::chrono::seconds{fmt::localtime(time.time_since_epoch().count()).tm_gmtoff};
 }
 
-/// The C library does not list the changes. This assumes that none is undone within a day.
+/// The C library cannot list clock changes, so this searches for one. It assumes that no change is
+/// undone within a day.
 std::optional<instant> zone::first_change(instant after, instant until) const {
     const std::chrono::seconds offset = offset_at(after);
     instant changed = after;

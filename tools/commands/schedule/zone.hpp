@@ -9,10 +9,10 @@ namespace taskwire::tools::schedule {
 
 using instant = std::chrono::sys_seconds;
 
-/// By this machine's clock.
+/// The time by this machine's clock.
 instant current_time();
 
-/// 2027-03-28T01:00:00Z
+/// Formats the time like 2027-03-28T01:00:00Z.
 std::string format_utc(instant time);
 
 /// A zone of the tz database; UTC by default, which needs no database.
@@ -33,7 +33,7 @@ class zone {
     std::chrono::seconds offset_at(instant time) const;
     /// The first clock change in (after, until].
     std::optional<instant> first_change(instant after, instant until) const;
-    /// 2027-03-28T03:00:00+02:00 Sun
+    /// Formats the time like "2027-03-28T03:00:00+02:00 Sun".
     std::string format(instant time) const;
 
   private:

@@ -9,8 +9,10 @@ namespace taskwire::tools {
 /// worker died or the broker took the task back.
 struct crash_marks {
     bool is_redelivered = false;
-    std::uint64_t noted = 0; // in the task's headers, by the worker that copied it
-    /// By the task's queue, since that copy. Empty if the queue does not count deliveries.
+    /// The crashes that a worker noted in the headers when it copied the task.
+    std::uint64_t noted = 0;
+    /// The crashes that the queue has counted since that copy. Empty if the queue does not count
+    /// deliveries.
     std::optional<std::uint64_t> counted = 0;
 };
 

@@ -16,8 +16,8 @@ inline constexpr std::chrono::days record_lifetime_max{2};
 /// The queues of a limit that workers share. They hold no tasks, and expire when nobody uses them.
 struct limit_queues {
     planned_queue permits; // each consumer is a permit
-    planned_queue line;    // each consumer is a worker that waits for one
-    planned_queue starts;  // of a slow rate: a message for each start that still counts
+    planned_queue line;    // each consumer is a worker that waits for a permit
+    planned_queue starts;  // for a slow rate: one message per start that still counts
     bool is_rate = false;
 
     std::vector<planned_queue> all() const {

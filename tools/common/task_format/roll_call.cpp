@@ -15,7 +15,8 @@ constexpr std::size_t roll_call_size_max = std::size_t{128} << 10U;
 constexpr std::size_t reported_text_size_max = 255;
 constexpr std::size_t reported_delay_count_max = 32;
 constexpr std::uint64_t reported_number_max = std::uint64_t{1} << 40U; // sums cannot overflow
-/// Auto-delete does not act on a queue whose consumers were lost in a broker crash.
+/// A roll-call queue expires when unused, because auto-delete does not act on a queue whose
+/// consumers were lost in a broker crash.
 constexpr std::int64_t unused_roll_call_ms = 60'000;
 constexpr std::array<std::string_view, 3> cancel_mode_names{"find", "cancel", "end"};
 constexpr std::uint64_t selection_lifetime_ms_max = 600'000;
@@ -30,7 +31,7 @@ nlohmann::json parse_object(std::string_view text) {
     return parsed.is_object() ? parsed : nlohmann::json::object();
 }
 
-/// Null if it is missing.
+/// Returns JSON null if the member is missing.
 const nlohmann::json& member_of(const nlohmann::json& object, const char* name) {
     static const nlohmann::json missing;
     const auto found = object.find(name);

@@ -18,40 +18,47 @@
 /// here, so fields may be added, but none changes. docs/task-format.md describes the exchange.
 namespace taskwire::tools {
 
-/// All workers of `queue` consume from this one, and get its questions in turn.
+/// All workers of `queue` consume from its roll-call queue, which deals the questions to them in
+/// turn.
 std::string roll_call_queue_of(const std::string& queue);
-/// Takes its place while its node is down. The permissions of earlier releases cover this name, and
-/// those releases take it neither for a reply queue nor for a lease queue.
+/// The standby queue replaces the roll-call queue while that queue's node is down. The permissions
+/// that earlier releases need cover this name, and those releases mistake it neither for a reply
+/// queue nor for a lease queue.
 std::string standby_queue_of(const std::string& queue);
-/// `name` is one of those two. *Errors*: throws queue_name_error.
+/// `name` is that of a roll-call queue or a standby queue. *Errors*: throws queue_name_error.
 planned_queue plan_roll_call_queue(std::string name);
 
 /// The queue is paused while an exchange of this name exists. Unlike a queue, an exchange is on
 /// every node, and no policy or queue limit applies to it.
 std::string pause_marker_of(const std::string& queue);
 
-/// `is_paused`: as the asker has found it. A worker that disagrees checks the marker first.
+/// `is_paused` is the state that the asker has found. A worker that disagrees checks the pause
+/// marker before it answers.
 std::string make_question(std::optional<bool> is_paused);
 std::optional<bool> pause_in_question(std::string_view question);
 
-/// The start of a reply queue's UUID, which sorts by age. The whole name would let others read it.
+/// Returns the start of a reply queue's UUID, which sorts by age. Reports carry only this key,
+/// because the whole name would let others read the queue.
 std::string reply_queue_key(std::string_view reply_queue);
 
 enum class cancel_mode {
     find,   // only report the selected tasks
-    cancel, // those that the worker holds, and those that it receives
+    cancel, // cancel the selected tasks that the worker holds or later receives
     end,    // cancel no further tasks
 };
 
-/// A question of `taskwire cancel`. It is safe to repeat. A long selection takes several.
+/// A question of `taskwire cancel`. It is safe to repeat. A long selection is sent in parts, one
+/// per request.
 struct cancel_request {
-    std::string id = {}; // of the command's run
+    std::string id = {}; // identifies one run of the command
     cancel_mode mode = cancel_mode::find;
-    std::chrono::milliseconds lifetime{0}; // of the selection, unless another request follows
+    /// How long the selection applies, unless another request follows.
+    std::chrono::milliseconds lifetime{0};
     std::uint64_t part_count = 1;
     std::uint64_t part_number = 0;
     std::optional<task_selection> part = {};
-    std::map<std::string, std::uint64_t> received = {}; // how many found tasks, by worker id
+    /// For each worker id, how many found tasks the command has already received.
+    std::map<std::string, std::uint64_t> received = {};
 };
 
 std::string make_cancel_question(const cancel_request& request);
@@ -67,14 +74,15 @@ struct found_task {
 struct cancel_progress {
     static constexpr std::size_t found_count_max = 200;
 
-    std::string refusal = {};           // why it does not take part; "" if it does
-    std::uint64_t part_count = 0;       // that it has
+    std::string refusal = {};           // why the worker does not take part; "" if it does
+    std::uint64_t part_count = 0;       // the parts of the selection that the worker has
     std::uint64_t leaving = 0;          // selected tasks that are on their way back to a queue
     std::uint64_t ending = 0;           // cancelled tasks that are not in the failed queue yet
-    std::vector<found_task> found = {}; // the next ones after those that were received
+    std::vector<found_task> found = {}; // the next tasks that the command has not received
 };
 
-/// One worker, with its counts for one queue. It has no bodies, commands or URLs.
+/// A worker's report about itself, with its counts for one queue. It contains no bodies, commands
+/// or URLs.
 struct worker_report {
     static constexpr std::size_t task_count_max = 50;
 
@@ -89,8 +97,8 @@ struct worker_report {
     std::uint64_t pid = 0;
     std::string version = {};
     std::uint64_t slots = 0;
-    std::uint64_t busy = 0;     // slots, with tasks of any queue
-    std::string not_ready = {}; // why; "" if it is ready
+    std::uint64_t busy = 0;     // busy slots, across all queues
+    std::string not_ready = {}; // the reason; "" if the worker is ready
     std::uint64_t consumers = 0;
     std::uint64_t running = 0;
     std::uint64_t prefetched = 0; // held, but not started
@@ -104,14 +112,15 @@ struct worker_report {
     std::string failed_queue = {};
     std::vector<std::string> lease_queues = {};
     std::string waiting_for = {};     // the option of a shared limit that is reached, or ""
-    std::optional<bool> replies = {}; // it has --reply; older workers do not say
-    /// Without --reply: how many tasks it has received for each recent reply_queue_key().
+    std::optional<bool> replies = {}; // whether it has --reply; empty for older workers
+    /// For a worker without --reply: how many tasks it has received for each recent
+    /// reply_queue_key().
     std::map<std::string, std::uint64_t> unanswered = {};
     std::optional<cancel_progress> cancel = {};
 };
 
-/// The last line of `output` that is not blank, short and printable. A carriage return also ends a
-/// line, because progress bars redraw themselves with it.
+/// Returns the last non-blank line of `output`, shortened and made printable. A carriage return
+/// also ends a line, because progress bars redraw themselves with it.
 std::string progress_line_of(std::string_view output);
 
 nlohmann::ordered_json to_json(const worker_report& report);

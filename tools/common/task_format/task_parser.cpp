@@ -51,8 +51,9 @@ std::optional<field_value> header_of(const delivery& task, std::string_view name
 /// Returns nothing if the task's queue does not count deliveries. On a first delivery, any counts
 /// come from another queue and were copied by whoever moved the message, so they are ignored.
 ///
-/// RabbitMQ 4.3 counts returns without a failure separately. The first is free, because the
-/// delivery may never have arrived. Later ones count, or a task could be returned for ever.
+/// RabbitMQ 4.3 keeps a separate count that includes requeues without a failure. The first such
+/// requeue is not a crash, because the delivery may never have arrived. Later ones count, or a task
+/// could be requeued for ever.
 std::optional<std::uint64_t> count_crashes(const delivery& task) {
     if (!task.redelivered())
         return 0;
@@ -74,7 +75,7 @@ std::optional<std::chrono::milliseconds> time_in(const delivery& task, std::stri
     return std::chrono::milliseconds{std::clamp<std::int64_t>(*ms, 0, header_ms_max)};
 }
 
-/// 0 if it is not a number.
+/// Returns 0 if the text is not a number.
 std::chrono::milliseconds parse_milliseconds(std::string_view digits) {
     std::uint32_t ms = 0;
     std::from_chars(digits.data(), digits.data() + digits.size(), ms);

@@ -41,17 +41,18 @@ task_origin origin_of(const delivery& task);
 /// How long the task must still wait.
 delay_left delay_of(const delivery& task, std::chrono::system_clock::time_point now);
 
-/// The result of end_of_wait(), on a copy whose `expiration` is no longer the whole wait. Like all
-/// x-death headers, it is dropped from later copies.
+/// This header keeps the result of end_of_wait() on a copy whose `expiration` no longer covers the
+/// whole wait. Like all x-death headers, it is dropped from later copies.
 inline constexpr std::string_view wait_end_header = "x-death-leaves-at";
 
-/// When a task that was read from a retry queue should leave it; nothing if it does not say. For a
-/// retry this is up to a second late. For a delayed task it may be early, because a worker then
-/// postpones the task again. *Units*: since 1970.
+/// When a task that was read from a retry queue should leave it; nothing if the message does not
+/// show that. For a retry this is up to a second late. For a delayed task it may be before the task
+/// is due, because a worker then postpones the task again. *Units*: since 1970.
 std::optional<std::chrono::milliseconds> end_of_wait(const delivery& task);
 
 /// When the task was published, became due or came back from a retry queue, whichever is last;
-/// nothing if it does not say. Only our own ids and delays have more than whole seconds.
+/// nothing if the message does not show that. Only taskwire's own ids and delays are more precise
+/// than a second.
 /// *Units*: since 1970.
 std::optional<std::chrono::milliseconds> ready_since(const delivery& task);
 

@@ -14,7 +14,8 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::size_t uuid_tag_size = 8;
-/// In a longer list of ids, one could equal the tag of another task by chance.
+/// Tags are matched only in lists of up to this many ids. In a longer list, an id could equal
+/// another task's tag by chance.
 constexpr std::size_t tag_count_max = 100;
 
 /// The literal parts between the wildcards. An end without an anchor counts as a wildcard.

@@ -30,7 +30,7 @@ struct task_selection {
     static constexpr std::size_t header_count_max = 100;
 
     std::optional<name_set> ids = {};                // any of them; an empty set selects nothing
-    std::map<std::string, std::string> headers = {}; // all; values that are not strings as JSON
+    std::map<std::string, std::string> headers = {}; // all must match; non-strings as JSON
     name_set reply_queues = {};                      // any of them
     std::string body_pattern = {};
 
@@ -40,18 +40,19 @@ struct task_selection {
     bool is_everything() const { return !ids && !has_filters(); }
 
     bool matches(const delivery& task) const;
-    /// The member of `ids` that names this id, or null. It is the id itself, its printable form,
-    /// or for one of our UUIDs the last eight digits, with which a worker tags the task's output.
+    /// Returns the member of `ids` that names this id, or null. The member can be the id itself or
+    /// its printable form. For a UUID of version 7 it can also be the last eight digits, with which
+    /// a worker tags the task's output.
     const std::string* find_id(std::string_view id) const;
 
     bool operator==(const task_selection&) const = default;
 };
 
-/// The form in which workers get it. All texts must be UTF-8.
+/// The form in which a selection is sent to workers. All texts must be UTF-8.
 nlohmann::ordered_json to_json(const task_selection& selection);
 
-/// Returns nothing if it is malformed, too large, or has an unknown condition: ignoring one would
-/// select too many tasks.
+/// Returns nothing if the selection is malformed, too large, or has an unknown condition. Ignoring
+/// a condition would select too many tasks.
 std::optional<task_selection> parse_selection(const nlohmann::ordered_json& object);
 
 } // namespace taskwire::tools

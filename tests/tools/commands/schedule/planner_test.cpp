@@ -41,7 +41,7 @@ planner started_with(std::string_view file, std::int64_t now) {
 struct shared_history {
     shared_history() { REQUIRE(take_turn(first, 110) == run_times{110}); }
 
-    /// Returns the confirmed runs; the queue has `room` for so many of each entry.
+    /// Returns the confirmed runs. The queue accepts at most `room` runs of each entry.
     run_times take_turn(planner& scheduler, std::int64_t now, std::size_t room = SIZE_MAX) {
         last = scheduler.plan(shared, second(now));
         run_times result;

@@ -12,22 +12,24 @@ bool needs_consumer(const queue_traits& traits) {
 
 /// True if each of several queues can keep the worker busy with its own share of the prefetch.
 bool can_divide_prefetch(const scheduler_options& options) {
-    constexpr std::size_t buffered_share_min = 8; // a smaller one is slower than fetching
+    constexpr std::size_t buffered_share_min = 8; // a smaller share is slower than fetching
     return !options.always_polls && !options.is_strict && !options.limits_starts() &&
            options.batch_size == 1 &&
            options.prefetch_share(std::ranges::min(options.weights)) >=
                (options.has_buffer_slots ? buffered_share_min : options.slot_count);
 }
 
-/// A fetch would bypass the active consumer. It takes no task ahead, because a stop would change
-/// their order.
+/// A queue with a single active consumer is never fetched from, because a fetch would bypass that
+/// consumer. The consumer prefetches nothing beyond the slots, because handing tasks back at a stop
+/// would reorder them.
 pinned_consumer single_active_access(const scheduler_options& options, std::size_t queue,
                                      const queue_traits& traits) {
     std::size_t share = options.slot_count * options.batch_size / options.consumer_count;
     if (can_divide_prefetch(options))
         share = std::min(share, options.prefetch_share(options.weights[queue]));
     pinned_consumer result{.consumers = {1, share}, .is_single_active = true};
-    // The consumer of a batch can be running tasks while it has credit.
+    // With a share above 1, the consumer can have credit while its tasks are running, so there is
+    // no safe moment to cancel it between tasks.
     if (needs_consumer(traits) || options.fetches_on_demand() || share > 1)
         return result;
     // A classic queue of RabbitMQ 3.10 can crash when this consumer is cancelled.
@@ -88,7 +90,8 @@ consumer_uses choose_consumer_uses(const scheduler_options& options, const queue
                                    const queue_traits& traits) {
     if (traits.is_auto_delete && pin_of(access) == nullptr) // the cancel would delete the queue
         return {};
-    // A consumer for a single task often gets none, and a delivery can cross its cancel.
+    // A temporary consumer for one task often receives nothing, and a delivery can then cross its
+    // cancel. That is acceptable only if one redelivery does not fail the task.
     const bool may_miss =
         !options.always_polls && traits.is_complete && !options.retries.is_worn_out(1);
     return {.bulk = true,

@@ -8,29 +8,33 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Consumers whose prefetch matches the worker's room. They are cancelled while there is none.
+/// Long-lived consumers whose prefetch matches the worker's room for tasks. They are cancelled
+/// while the worker has no room.
 struct standing_consumers {
     std::size_t count = 0;
-    std::size_t prefetch = 1; // of each
+    std::size_t prefetch = 1; // per consumer
 };
 
-/// The same for a special queue, but the last consumer stays even if its next task has to wait.
+/// Like standing_consumers, but the last consumer stays subscribed even if its next task has to
+/// wait. This is for a queue that has a single active consumer, or that may be deleted when it has
+/// no consumer.
 struct pinned_consumer {
     enum class release {
         at_exit,
-        at_lease, // which can take hours
+        at_lease, // while a task has a lease, because that task can run for hours
         between_tasks,
     };
 
     standing_consumers consumers = {1};
     release released = release::at_exit;
-    /// It also stays during a drain, until the queue's running tasks have ended.
+    /// If true, the consumer also stays during a drain, until the queue's running tasks have ended.
     bool is_single_active = false;
 };
 
 /// The worker polls the queue, and fetches tasks when it has room for them.
 struct fetching {
-    /// A consumer for one task: the first of a batch, or one that keeps the queue from expiring.
+    /// An additional consumer with a prefetch of 1. It brings the first task of a batch, or keeps
+    /// the queue from being deleted.
     enum class consumer { none, standing, pinned };
 
     consumer beside = consumer::none;
@@ -49,17 +53,18 @@ queue_access choose_access(const scheduler_options& options, std::size_t queue,
 
 /// All consumers that the queue may have, including a pinned one.
 standing_consumers consumers_of(const queue_access& access);
-/// Null if none of them is pinned.
+/// Returns null if the queue has no pinned consumer.
 const pinned_consumer* pin_of(const queue_access& access);
 bool is_single_active(const queue_access& access);
 /// True if tasks arrive whether or not a slot is free, and then compete with the other queues.
 bool needs_turns(const scheduler_options& options, const queue_access& access);
 
-/// What a fetch from one queue may use a temporary consumer for. Otherwise it is a basic.get.
+/// The purposes for which a fetch from one queue may use a temporary consumer. Any other fetch is a
+/// basic.get.
 struct consumer_uses {
     bool bulk = false;       // to take many tasks at once
-    bool timeout = false;    // to extend the broker's timeout
-    bool federation = false; // an empty queue pulls from its upstream only for a consumer
+    bool timeout = false;    // to extend the broker's consumer timeout
+    bool federation = false; // a federated queue pulls from its upstream only for a consumer
 };
 
 consumer_uses choose_consumer_uses(const scheduler_options& options, const queue_access& access,

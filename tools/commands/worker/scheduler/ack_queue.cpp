@@ -31,7 +31,7 @@ void ack_queue::settle(delivery_number delivery, bool requeues,
 bool ack_queue::is_gathering(time_point now) {
     if (settlements_.empty() || settlements_.size() >= gathered_count_max_)
         return false;
-    if (settlements_.back().reports_received) // something awaits the answer
+    if (settlements_.back().reports_received) // the scheduler is waiting for this receipt
         return false;
     due_at_ = std::min(due_at_, now + gathering_time_max);
     return !actions_.is_due(due_at_, now);

@@ -18,9 +18,10 @@ namespace taskwire::tools::scheduling {
 struct finished_ack {
     task_name task;
     origin from;
-    std::uint64_t lost_runs = 0; // if the broker has taken the task back
+    /// The crash count to record if the broker turns out to have taken the task back.
+    std::uint64_t lost_runs = 0;
 };
-/// That of an original, which the copy in a lease replaces.
+/// The acknowledgement of a task's original message, which a copy in a lease queue replaces.
 struct lease_ack {
     std::uint64_t lease = 0;
 };
@@ -28,27 +29,28 @@ struct lease_ack {
 struct return_ack {};
 using awaited_ack = std::variant<finished_ack, lease_ack, return_ack>;
 
-/// Holds acknowledgements and requeues until the scheduler has cancelled the consumers that must
-/// not get new credit. It then keeps what depends on each until the driver reports its outcome.
+/// Holds back acknowledgements and requeues until the scheduler has cancelled the consumers that
+/// must not get new credit. After sending a settlement, it keeps the awaited_ack until the driver
+/// reports the outcome.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class ack_queue {
   public:
     ack_queue(const scheduler_options& options, action_queue& actions);
 
     void settle(delivery_number delivery, bool requeues, std::optional<awaited_ack> awaited);
-    /// Lets the driver drop the delivery, after the settlements.
+    /// Tells the driver to drop the delivery, once the pending settlements have been sent.
     void forget(delivery_number delivery) { forgotten_.push_back({delivery}); }
-    /// True if flush() should wait for more. With a prefetch and short tasks, a write for each
-    /// acknowledgement would cost more than the task.
+    /// True if flush() should wait for more settlements. With a prefetch and short tasks, a write
+    /// for each acknowledgement would cost more than the task.
     bool is_gathering(time_point now);
     void flush();
-    /// Asks for proof that the broker has the settlements that wait here. Returns true if no such
-    /// proof is outstanding.
+    /// Asks the driver to report when the broker has received the pending settlements. Returns true
+    /// if no such report is outstanding.
     bool request_receipts();
 
     /// Returns nothing if on_received() came first.
     std::optional<awaited_ack> on_sent(delivery_number delivery);
-    /// Returns nothing if only request_receipts() has asked.
+    /// Returns nothing if the report was requested only by request_receipts().
     std::optional<awaited_ack> on_received(delivery_number delivery);
     /// True until the broker has the settlements of all tasks that were handed back.
     bool awaits_return() const { return return_count_ > 0; }

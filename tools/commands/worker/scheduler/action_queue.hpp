@@ -27,13 +27,13 @@ class action_queue {
     }
 
     void wake_at(time_point due_at) { deadline_ = std::min(deadline_, due_at); }
-    /// True if that time has come. If not, the scheduler is woken then.
+    /// True if `due_at` has come. If not, the scheduler is woken at that time.
     bool is_due(time_point due_at, time_point now) {
         if (due_at > now)
             wake_at(due_at);
         return due_at <= now;
     }
-    /// Every pending timer must then be set again.
+    /// After this call, every pending timer must be set again.
     void clear_deadline() { deadline_ = never; }
     time_point deadline() const { return deadline_; }
 

@@ -21,30 +21,32 @@ enum class destination {
     work_queue,
     retry_queue,
     failed_queue,
-    // for its results
+    // for the task's results
     next_queue,
     reply_queue,
 };
 
-/// A message that must be confirmed before a task is acknowledged: a copy of it, or a result.
+/// A message that the broker must confirm before a task is acknowledged: a copy of the task, or one
+/// of its results.
 struct outgoing {
     destination to = destination::work_queue;
-    std::chrono::milliseconds retry_queue{0}; // its delay
+    std::chrono::milliseconds retry_queue{0}; // identified by its delay
     std::uint64_t lost_runs = 0;
     /// Why the task failed, if it did.
     std::optional<run_result> failure = {};
-    /// Until the next attempt, if the task failed and has one.
+    /// The time until the next attempt, if the task has failed and will be retried.
     std::optional<std::chrono::milliseconds> retry_in = {};
     /// Empty if the task never started.
     std::optional<std::chrono::milliseconds> ran_for = {};
     std::optional<delay_note> delay = {};
-    /// The copy is a delayed task that starts after this time; its retry queue is only the first.
+    /// If set, the copy is a delayed task that starts after this time. It may pass through further
+    /// retry queues after `retry_queue`.
     std::optional<std::chrono::milliseconds> starts_in = {};
 
-    std::shared_ptr<const run_result> result = {}; // set if it is not a copy
+    std::shared_ptr<const run_result> result = {}; // null for a copy of the task
     std::size_t position = 0;                      // in run_output::next_tasks
     unsigned refusal_count = 0;                    // kept by the outbox
-    std::size_t address = 0; // tells the queues of one kind of destination apart
+    std::size_t address = 0; // distinguishes queues with the same kind of destination
 };
 
 /// What the scheduler asks its driver to do. A comment names the input that reports the result.
@@ -61,7 +63,7 @@ struct subscribe {
 /// Result: on_unsubscribed, after the last delivery.
 struct cancel {
     std::size_t consumer = 0;
-    /// The consumer can still receive tasks, so first wait until none is on its way.
+    /// The consumer still has credit, so the driver first waits until no delivery is in flight.
     bool awaits_quiet = false;
 };
 /// Ask how many tasks are ready. Result: on_polled.
@@ -72,16 +74,17 @@ struct poll {
 struct fetch {
     std::size_t queue = 0;
     std::size_t count = 1;
-    /// The queue claims to be empty, but may have no leader. The request can then make the broker
-    /// close the connection, so it must not use the one that holds the other tasks.
+    /// The queue reports no tasks, but may be a quorum queue without a leader. The request can then
+    /// make the broker close the connection, so a probe must not use the connection that holds the
+    /// other tasks.
     bool is_probe = false;
-    bool uses_consumer = false; // a temporary one; see consumer_uses
+    bool uses_consumer = false; // a temporary consumer; see consumer_uses
 };
 
-/// No further task is taken. This is only a notice: the consumers get their own `cancel`.
+/// The worker takes no more tasks. This is only a notice: each consumer gets its own `cancel`.
 struct drain {};
 
-// --- running them
+// --- running tasks
 
 /// Result: on_runs_ended.
 struct run {
@@ -96,7 +99,7 @@ struct terminate {
     std::size_t slot = 0;
 };
 
-// --- ending them
+// --- ending tasks
 
 /// Result: on_published.
 struct publish {
@@ -126,7 +129,7 @@ struct lease {
     delivery_number task = 0;
     lease_operation operation = lease_operation::declare;
     std::string queue = {};
-    std::uint64_t turn = 0;             // of the copy; take_oldest acknowledges up to this turn
+    std::uint64_t turn = 0;             // the copy's number; take_oldest acks up to it
     std::vector<std::string> left = {}; // the queues to remove
     outgoing copy = {};
 };
@@ -137,7 +140,7 @@ struct delete_lease {
 
 } // namespace action
 
-/// An event is for the log, the metrics and the lifecycle.
+/// A task_event has no result. The driver passes it to the log, the metrics and the lifecycle.
 using any_action =
     std::variant<action::subscribe, action::cancel, action::poll, action::fetch, action::drain,
                  action::run, action::terminate, action::publish, action::settle, action::forget,

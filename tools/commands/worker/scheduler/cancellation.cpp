@@ -41,7 +41,8 @@ void scheduler::end_cancelled(task& cancelled, const run_result& run) {
                             .wall_time = run.wall_time,
                             .error = std::string(cancelled_error),
                             .stderr_tail = run.stderr_tail};
-    cancelled.is_counted = true; // a stop or a lost claim now treats it like any failed task
+    // From now on, a stop or a lost claim treats the task like any other failed task.
+    cancelled.is_counted = true;
     complete(
         cancelled, {task_outcome::failed, run.wall_time}, result,
         {{.to = destination::failed_queue, .failure = result, .ran_for = cancelled.ran_for(now_)}});

@@ -12,16 +12,17 @@ constexpr std::uint64_t batches_for(std::uint64_t task_count, std::uint64_t batc
     return (task_count + batch_size - 1) / batch_size;
 }
 
-/// What the worker holds of one queue, and how much more that queue may get.
+/// How many tasks of one queue the worker holds, and how many more it may take.
 struct queue_capacity {
-    std::uint64_t running = 0;   // slots
+    std::uint64_t running = 0;   // busy slots
     std::uint64_t held = 0;      // tasks that have not started
     std::uint64_t incoming = 0;  // tasks that are being fetched
-    std::uint64_t run_limit = 0; // further runs that its breaker and its share allow
+    std::uint64_t run_limit = 0; // further runs that the breaker and prefetch share allow
     std::uint64_t batch_size = 1;
     /// When the held tasks start even if their batch is not full; `never` if none is waiting.
     time_point batch_due_at = never;
-    /// The held tasks came unasked, and compete with the other queues for a slot.
+    /// The held tasks came from a pinned consumer, and must compete with the other queues for a
+    /// slot.
     bool needs_turn = false;
     /// No task may arrive now, so even idle consumers are cancelled.
     bool is_halted = false;
@@ -36,7 +37,7 @@ struct capacity {
     bool is_draining = false;
     /// A slot is free, but the worker asks for a shared permit only once it knows of a task.
     bool awaits_backlog = false;
-    bool is_rate_bound = false; // a rate leaves several slots idle
+    bool is_rate_bound = false; // a rate limit leaves several slots idle
     bool has_lease = false;
     std::vector<queue_capacity> queues = {};
 };

@@ -7,13 +7,13 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A check reads /proc, so short tasks get none, and long ones few.
+/// A deadlock check reads /proc, so short tasks are never checked, and long tasks rarely.
 constexpr std::chrono::milliseconds deadlock_pause_min{200};
 constexpr std::chrono::seconds deadlock_pause_max{30};
 /// An answer may still be in the pipe, so a second check must agree.
 constexpr std::chrono::milliseconds deadlock_recheck_pause{100};
-/// A child has recovered once it has lived twice as long as the one that failed, and this long
-/// more.
+/// A new child counts as healthy once it has lived twice as long as the failed child, plus this
+/// margin.
 constexpr std::chrono::seconds recovery_margin{2};
 
 time_point limit_from(time_point now, std::chrono::milliseconds limit) {
@@ -44,8 +44,8 @@ bool child_supervisor::is_failing_to_start(time_point now) const {
            (!child_ || now - child_->started_at < 2 * *failed_lifetime_ + recovery_margin);
 }
 
-/// Every input ends here. A run does not wait for `restart_at_`: the scheduler has its own pause
-/// before it starts a run again.
+/// Starts a child, retires it or sends it the request, as the state requires. A run does not wait
+/// for `restart_at_`, because the scheduler has its own backoff before it starts a run again.
 void child_supervisor::update(time_point now) {
     if (!child_ && (run_ || (keeps_child_ && now >= restart_at_))) {
         child_ = child_state{now};
@@ -78,7 +78,7 @@ void child_supervisor::drain(time_point now) {
 }
 
 void child_supervisor::recycle(time_point now) {
-    restart_at_ = now; // the new code may start better
+    restart_at_ = now; // the updated command may start successfully
     if (child_)
         child_->is_worn = true;
     update(now);
@@ -110,7 +110,8 @@ void child_supervisor::abort_run(time_point now) {
 
 // --- inputs
 
-/// The answer of a child that is being terminated does not count, as an exit status would not.
+/// The answer of a child that is being terminated is ignored, just as the exit status of a
+/// terminated command is.
 void child_supervisor::on_answer(bool is_well_formed, time_point now) {
     if (!child_ || !run_ || child_->is_terminated)
         return;
@@ -144,7 +145,7 @@ void child_supervisor::on_request_checked(request_state request, time_point now)
     run_->check_at = now + run_->check_pause.next();
 }
 
-/// The end of stdin lets the child go on: it flushes its answer, or its inner command exits.
+/// Closing stdin breaks a deadlock: the child flushes its answer, or its inner command exits.
 void child_supervisor::on_deadlock_checked(bool is_deadlocked, time_point now) {
     if (!child_ || !run_ || run_->stage != run_stage::read)
         return;
@@ -188,7 +189,7 @@ void child_supervisor::on_exit(bool has_read_request, bool is_success, time_poin
     if (is_read || (is_offered && fault == child_fault::aborted))
         end_run(fault, now);
     else if (!has_left_in_order && !is_offered && is_success && !child.is_terminated)
-        restart_at_ = never; // it exits when it is idle, so the next run starts it
+        restart_at_ = never; // this command exits when idle, so the next run starts it
     else if (!has_left_in_order || fault == child_fault::start_timed_out)
         fail_start(fault, child.started_at, now);
     else if (run_)
@@ -220,7 +221,7 @@ void child_supervisor::retire(child_state& child, time_point now) {
     child.terminate_at = std::min(child.terminate_at, now + limits_.exit_timeout);
 }
 
-/// For a child that has closed its stdin or its stdout.
+/// Gives a child that has closed its stdin or stdout some time to exit before it is terminated.
 void child_supervisor::expect_exit(child_state& child, child_fault fault, time_point now) {
     const bool is_running = run_ && run_->stage == run_stage::read;
     if (child.terminate_at != never)

@@ -13,10 +13,11 @@ namespace taskwire::tools::scheduling {
 struct child_limits {
     std::chrono::milliseconds timeout{0};       // from reading a request to its answer; 0: none
     std::chrono::milliseconds start_timeout{0}; // until a request is read; 0: none
-    std::chrono::milliseconds exit_timeout{0};  // from the end of its stdin to TERM
+    std::chrono::milliseconds exit_timeout{0};  // from closing the child's stdin to SIGTERM
     std::optional<std::uint64_t> task_count_max = {};
-    /// For this long after its start, `timeout` does not count for a child that has not answered
-    /// yet. A relay such as ssh reads the request before the handler behind it has started.
+    /// For this long after a child has started, `timeout` does not run unless the child has
+    /// answered before. A relay such as ssh reads the request before the handler behind it has
+    /// started.
     std::chrono::milliseconds start_allowance{0};
 };
 
@@ -43,7 +44,7 @@ namespace child_action {
 
 /// Result: on_exit, even if the child cannot be started.
 struct spawn {};
-/// With a new ticket. Result: on_answer.
+/// Send the run's request, with a new ticket. Result: on_answer.
 struct send_request {};
 /// Result: on_request_checked.
 struct check_request {};
@@ -53,14 +54,14 @@ struct close_input {
     bool breaks_deadlock = false;
 };
 struct terminate {
-    child_fault fault = child_fault::exited; // `exited`: it has ignored the end of its stdin
+    child_fault fault = child_fault::exited; // `exited`: the child ignored the end of its stdin
 };
 /// The run has ended, with the child's answer unless there is a fault.
 struct end_run {
     std::optional<child_fault> fault = {};
     std::chrono::milliseconds wall_time{0};
 };
-/// A child has ended before it read a request, which costs no task anything.
+/// A child has ended before it read a request. This does not count against any task.
 struct fail_start {
     child_fault fault = child_fault::exited;
     bool ends_run = false;
@@ -81,13 +82,15 @@ using any_child_action =
 /// *Thread safety*: none.
 class child_supervisor {
   public:
-    /// Failed starts in a row after which the worker gives up: within seconds if the command has
-    /// never worked, and otherwise after some minutes, because what it needs may come back.
+    /// The worker gives up after this many consecutive failed starts. That takes seconds if the
+    /// command has never worked. Otherwise it takes minutes, because a service that the command
+    /// needs may come back.
     static constexpr unsigned first_start_count_max = 4;
     static constexpr unsigned later_start_count_max = 15;
-    /// An idle child that has lived this long has started well.
+    /// An idle child that has lived this long counts as successfully started.
     static constexpr std::chrono::minutes start_time_max{1};
-    /// A child that has closed a stream is probably exiting, and its status says more.
+    /// A child that has closed its stdin or stdout is probably exiting. It gets this long to do so,
+    /// because its exit status is the better error message.
     static constexpr std::chrono::seconds exit_grace{1};
 
     explicit child_supervisor(const child_limits& limits) : limits_(limits) {}
@@ -106,7 +109,7 @@ class child_supervisor {
     void recycle(time_point now);
     /// Ends the child for good. There must be no run.
     void close(bool is_hurried, time_point now);
-    /// end_run or fail_start follows, once.
+    /// The run ends with exactly one end_run or fail_start action.
     void start_run(time_point now);
     void abort_run(time_point now);
 
@@ -115,28 +118,29 @@ class child_supervisor {
     void on_request_checked(request_state request, time_point now);
     void on_deadlock_checked(bool is_deadlocked, time_point now);
     void on_output_closed(time_point now);
-    /// The child has exited, so it can exceed no limit. on_exit follows when its output and its
-    /// other processes have ended.
+    /// The child has exited, so its timeouts no longer apply. on_exit follows when its output and
+    /// its other processes have ended.
     void on_exiting(time_point now);
-    /// `is_success`: with exit status 0.
+    /// `is_success` is true for exit status 0.
     void on_exit(bool has_read_request, bool is_success, time_point now);
     void on_deadline(time_point now);
 
     bool has_child() const { return child_.has_value(); }
     bool has_answered() const { return child_ && child_->answer_count > 0; }
-    /// True from a failed start until a child reads a request, or clearly outlives the failed one.
+    /// True from a failed start until a new child reads a request, or lives much longer than the
+    /// child that failed.
     bool is_failing_to_start(time_point now) const;
 
   private:
     struct child_state {
         time_point started_at;
         std::uint64_t answer_count = 0;
-        bool is_worn = false; // it gets no further request
+        bool is_worn = false; // the child gets no further request
         bool is_input_closed = false;
         bool is_terminated = false;
         bool is_exiting = false;
         time_point terminate_at = never;
-        child_fault fault = child_fault::exited; // if it is terminated
+        child_fault fault = child_fault::exited; // why the child is terminated, if it is
     };
     enum class run_stage { queued, sent, read };
     struct run_state {
@@ -164,7 +168,8 @@ class child_supervisor {
     bool is_draining_ = false;
     bool has_worked_ = false;
     unsigned failed_start_count_ = 0;
-    std::optional<time_point::duration> failed_lifetime_; // of the last child, if its start failed
+    /// How long the last child lived, if its start failed.
+    std::optional<time_point::duration> failed_lifetime_;
     time_point restart_at_ = {};
     backoff restart_pause_{std::chrono::seconds{1}, std::chrono::seconds{30}};
 };

@@ -60,7 +60,7 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
     const queue_state& group = queues_[queue];
     const queue_capacity& queue_room = room.queues[queue];
     assert(consumers_of(group.access).count <= group.count);
-    // A partial batch may start at any moment, so the rest of its slot is no room for a consumer.
+    // A partial batch may start at any moment, so the free places in its slot do not count as room.
     const std::uint64_t taken = queue_room.held + queue_room.incoming;
     const std::uint64_t free_count = saturating_sub(std::min(room.run_limit, queue_room.run_limit),
                                                     batches_for(taken, queue_room.batch_size));
@@ -83,7 +83,8 @@ void consumer_set::plan_queue(std::size_t queue, const capacity& room, bool is_c
     }
     for (std::size_t number = group.first; number < group.first + group.count; ++number) {
         consumer_state& each = consumers_[number];
-        // Its next delivery proves to task_history that the broker has its earlier settlements.
+        // A consumer subscribes again only once all its settlements are sent, because task_history
+        // takes its next delivery as proof that the broker has received them.
         const bool is_free =
             each.phase == consumer_phase::idle && each.unsettled + each.settling == 0;
         if (!is_free || !is_connected || !is_usable(number))
@@ -117,8 +118,9 @@ bool consumer_set::is_usable(std::size_t consumer) const {
 bool consumer_set::spare_one(bool may_cost_slot) {
     if (has_spared_one_ || usable_count(0) < 2)
         return false;
-    // The last consumer then serves two slots. That needs a cancel, which a lone pinned consumer
-    // must not risk, and room for two tasks at once, which a rate does not give.
+    // The last remaining consumer takes over the slot by doubling its prefetch. That needs a
+    // cancel, which is unsafe for a queue's only pinned consumer. It also needs room for two tasks
+    // at once, which a rate limit does not give.
     const std::size_t last = usable_count(0) - 2;
     if ((last > 0 || pin_of(queues_.front().access) == nullptr) &&
         options_.rate.interval.count() == 0)

@@ -15,7 +15,7 @@ namespace taskwire::tools::scheduling {
 /// deliver another task; if there is no room for that, the consumer is cancelled just before the
 /// acknowledgement. At that moment its prefetch is used up, so no delivery can cross the cancel,
 /// and a single active consumer has finished its task.
-/// *Lifetimes*: what it gets by reference is borrowed. *Thread safety*: none.
+/// *Lifetimes*: the constructor's arguments are borrowed. *Thread safety*: none.
 class consumer_set {
   public:
     consumer_set(const scheduler_options& options, action_queue& actions);
@@ -23,7 +23,8 @@ class consumer_set {
     void set_access(std::size_t queue, const queue_access& access) {
         queues_[queue].access = access;
     }
-    /// Frees channels: until further notice, only a consumer that its queue needs is kept.
+    /// While `is_lent`, only a consumer that its queue needs is kept, which frees the other
+    /// channels.
     void lend_channel(bool is_lent) { is_lending_ = is_lent; }
     bool spare_one(bool may_cost_slot);
     bool is_spared(std::size_t consumer) const {
@@ -31,11 +32,12 @@ class consumer_set {
     }
     std::size_t usable_count(std::size_t queue) const;
 
-    /// Returns how many more tasks the consumer can receive; nothing if it has received too many.
+    /// Returns the consumer's remaining credit, or nothing if the delivery exceeds its prefetch.
     std::optional<std::size_t> on_delivery(std::size_t consumer);
     /// A delivery is about to be settled. plan() must come before the settlement is sent.
     void on_settling(std::size_t consumer);
-    /// Returns true if a consumer has waited for them to start again.
+    /// Returns true if a cancelled consumer was waiting for these settlements before it could
+    /// subscribe again.
     bool on_settlements_sent();
     /// The broker has taken a delivery back.
     void on_claim_lost(std::size_t consumer);
@@ -43,7 +45,7 @@ class consumer_set {
         consumers_[consumer].phase = consumer_phase::idle;
     }
 
-    /// Subscribes and cancels.
+    /// Subscribes and cancels consumers, so that their credit matches the room.
     void plan(const capacity& room, bool is_connected);
 
     /// True if the broker would deliver the queue's next task to one of these consumers.
@@ -52,7 +54,8 @@ class consumer_set {
     bool must_stay(std::size_t consumer, const capacity& room) const;
     /// True if no task is on its way, except to consumers that must stay.
     bool is_quiet(const capacity& room) const;
-    /// True while a halt ends a consumer whose tasks are likely to be on their way.
+    /// True while a halted queue still has a consumer to cancel whose deliveries are probably in
+    /// flight.
     bool is_halting(const capacity& room) const;
     /// True if a single active consumer is full, and the next plan() could cancel it.
     bool may_hand_over() const;
@@ -69,17 +72,18 @@ class consumer_set {
         std::size_t prefetch = 1;
         std::size_t unsettled = 0;
         std::size_t settling = 0; // acknowledgements that are decided but not yet sent
-        /// Tasks are likely to be on their way, so even a drain waits for them before it cancels.
+        /// Deliveries are probably in flight, so even a drain waits for them before it cancels.
         bool expects_deliveries = false;
 
         std::size_t credit() const { return saturating_sub(prefetch, unsettled); }
         bool is_listening() const { return phase == consumer_phase::subscribed && credit() > 0; }
-        /// As the broker sees it.
+        /// True if the prefetch is used up in the broker's view, which lacks the unsent
+        /// settlements.
         bool is_full() const { return unsettled + settling >= prefetch; }
     };
     struct queue_state {
         queue_access access = {};
-        std::size_t first = 0; // its consumers are first, first + 1, ...
+        std::size_t first = 0; // the queue's consumers are first, first + 1, ...
         std::size_t count = 0;
     };
 
@@ -92,7 +96,7 @@ class consumer_set {
     action_queue& actions_;
     std::vector<consumer_state> consumers_;
     std::vector<queue_state> queues_;
-    std::optional<std::size_t> doubled_; // see spare_one()
+    std::optional<std::size_t> doubled_; // the consumer that serves two slots; see spare_one()
     bool has_spared_one_ = false;
     bool is_lending_ = false;
 };

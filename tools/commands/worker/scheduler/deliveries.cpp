@@ -18,7 +18,7 @@ delivery_number scheduler::on_delivery(const origin& source, task_facts facts, t
     added.facts = std::move(facts);
     added.facts.identity.queue = source.queue;
     added.claim = task_claim;
-    ++queues_[source.queue].delayed_count; // its first state
+    ++queues_[source.queue].delayed_count; // every task starts in state::delayed
     queues_[source.queue].splits.on_delivery(now);
     poller_.on_delivery(source, now);
     const std::optional<std::size_t> credit =
@@ -32,9 +32,9 @@ delivery_number scheduler::on_delivery(const origin& source, task_facts facts, t
         remove(added);
     } else if (time_left.time.count() > 0 && !added.facts.is_cancelled) {
         ++delayed_count_;
-        if (drain_.is_on) // it goes back to the same queue
+        if (drain_.is_on) // the drain hands the task back to the same queue
             queues_[source.queue].search.on_miss(now);
-        if (time_left.may_be_over()) // then it may have started elsewhere
+        if (time_left.may_be_over()) // the task may already have started on another worker
             added.crashes.count = history_.count_crashes(source.queue, added.facts.marks);
         delay(added, {.due_at = now + time_left.time});
     } else {
@@ -44,8 +44,8 @@ delivery_number scheduler::on_delivery(const origin& source, task_facts facts, t
     return number;
 }
 
-/// A copy goes to the longest retry queue that returns the task in time. The task spends the last
-/// second in the worker.
+/// Sends a copy to the longest retry queue that returns the task in time. The task spends the last
+/// second of its delay in the worker.
 void scheduler::delay(task& held_task, state::delayed timers) {
     const auto time_left = std::chrono::ceil<std::chrono::milliseconds>(timers.due_at - now_);
     const delay_step next = next_delay_step(std::min(time_left, held_task.facts.delay.step_max));
@@ -55,18 +55,19 @@ void scheduler::delay(task& held_task, state::delayed timers) {
     if (next.kind == delay_step_kind::pause || drain_.is_on || outbox_.is_forbidden())
         return enter(held_task, timers);
     enter(held_task, state::postponing{timers, next.time});
-    // One try, because the next one may need a shorter retry queue. Its confirm is awaited even
-    // after the task is due: a copy that an alarm holds up would make the task run twice.
+    // The outbox tries only once, because a later try may need a shorter retry queue. The confirm
+    // is awaited even after the task is due: otherwise a copy that a broker alarm holds up would
+    // make the task run twice.
     publish(held_task, {{.to = destination::retry_queue, .retry_queue = next.time}},
             {.retry_until = now_});
 }
 
-/// The task is due.
+/// Moves a task that is due to the waiting state, unless it is a known duplicate or is cancelled.
 void scheduler::admit(task& held_task) {
     task_facts& facts = held_task.facts;
     enter(held_task, state::waiting{now_});
     if (facts.delay.note)
-        facts.delay.note = delay_note{}; // whatever the next worker's clock says
+        facts.delay.note = delay_note{}; // later copies are due, whatever a worker's clock says
     if (!facts.lease.empty())
         leases_.remove(facts.lease, now_);
     if (settle_if_known(held_task))
@@ -127,7 +128,8 @@ bool scheduler::settle_if_known(task& held_task) {
     active.claim = task_claim;
     actions_.wake_at(next_timer(active).at);
     leave_state(held_task);
-    tasks_.erase(task_claim.delivery); // not forgotten: its delivery now settles the active task
+    // The driver must not forget the delivery, because it now settles the active task.
+    tasks_.erase(task_claim.delivery);
     return true;
 }
 

@@ -7,8 +7,9 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Starts waiting tasks, and returns true if there were any. Until the poller `has_planned`,
-/// partial batches and tasks that need a turn go on waiting.
+/// Starts waiting tasks, and returns true if any has started. `has_planned` is false until the
+/// poller has planned in this update. Until then, partial batches and tasks that need a turn keep
+/// waiting.
 bool scheduler::dispatch(bool has_planned) {
     bool has_started = false;
     while (task* const next = next_to_start(has_planned)) {
@@ -18,7 +19,8 @@ bool scheduler::dispatch(bool has_planned) {
     return has_started;
 }
 
-/// The oldest task that may start; with --strict, that of the first queue that has one.
+/// Returns the oldest task that may start. With --strict, the first queue that has such a task
+/// wins.
 task* scheduler::next_to_start(bool has_planned) {
     if (!has_free_slot())
         return nullptr;
@@ -49,13 +51,13 @@ bool scheduler::may_start(const task& first, bool has_planned) {
     if (!first.is_counted && queue_entry.awaits_pause_check)
         return false;
     // If this task kills the worker again, it must be among the first that the broker redelivers;
-    // see crash_evidence. So the tasks before it have to be settled.
+    // see crash_evidence. So the broker must first have received the settlements of earlier tasks.
     if (options_.prefetches() && first.may_have_crashed() &&
         (!acks_.request_receipts() || is_handing_back()))
         return false;
     const bool is_partial =
         may_share_run(first) && !drain_.is_on && queue_entry.waiting.size() < batch_size(queue);
-    if (is_partial && poller_.incoming(queue, now_) > 0) // those tasks have no other slot
+    if (is_partial && poller_.incoming(queue, now_) > 0) // the incoming tasks need this slot
         return false;
     const bool may_grow = is_partial && queue_entry.waiting.size() < task_limit();
     if (may_grow && (!has_planned || poller_.is_filling(queue, now_) ||
@@ -67,8 +69,9 @@ bool scheduler::may_start(const task& first, bool has_planned) {
 void scheduler::start(task& first) {
     const std::size_t queue = first.queue();
     if (first.crashes.must_be_noted) {
-        // The count must outlive this worker, so the task runs when its copy is delivered. If the
-        // broker takes no copy, the task comes back as it was, and runs with the count kept here.
+        // The crash count must outlive this worker, so it is written into a copy, and the task runs
+        // when that copy is delivered. If the broker refuses the copy, the original is redelivered
+        // and runs with the count that is recorded here.
         actions_.push(task_event{.kind = event_kind::runs_lost,
                                  .task_id = first.facts.identity.id,
                                  .count = first.crashes.count,
@@ -132,7 +135,7 @@ void scheduler::run(std::size_t slot, task& first, std::vector<delivery_number> 
 
 // --- batches
 
-/// A task that has failed before, or may have, would make the whole batch fail.
+/// A task that has or may have failed before runs alone, because it could fail a whole batch.
 bool scheduler::may_share_run(const task& held_task) const {
     const task_facts& facts = held_task.facts;
     return batch_size(held_task.queue()) > 1 && facts.fits_batch && !facts.is_again &&
@@ -157,7 +160,8 @@ std::uint64_t scheduler::batch_size(std::size_t queue) const {
     return expects_suspects_ || is_breaker_open(queue) ? 1 : options_.batch_size;
 }
 
-/// Tasks of a queue without a consumer have done their waiting in the broker.
+/// A task that was fetched from a queue without a consumer is due at once, because it has already
+/// waited for its batch in the broker.
 time_point scheduler::batch_due_at(const task& first) const {
     const time_point since = std::get<state::waiting>(first.state).since;
     const bool is_fetched = !first.claim || !first.claim->from.consumer;
@@ -174,7 +178,9 @@ std::uint64_t scheduler::task_limit() const {
                                    : unlimited;
 }
 
-/// See needs_turns(). A task has had its turn if it was fetched, or has started and come again.
+/// True if the queue's first waiting task must win a slot against the other queues; see
+/// needs_turns(). A task needs no turn if it was fetched, or if it has started before and was then
+/// redelivered.
 bool scheduler::needs_turn(std::size_t queue) const {
     const queue_state& queue_entry = queues_[queue];
     if (queue_entry.waiting.empty() || !needs_turns(options_, queue_entry.access) || drain_.is_on ||
@@ -189,8 +195,9 @@ bool scheduler::needs_turn(std::size_t queue) const {
 
 // --- tasks that cannot stay
 
-/// The suspect that runs, or else the first that waits. One that has lost its claim does not
-/// count, because the consumers must stay to receive it again.
+/// Returns the running suspect, or else the first waiting one; see `suspects_`. A running suspect
+/// that has lost its claim does not count, because the consumers must stay to receive its
+/// redelivery.
 task* scheduler::find_suspect() {
     task* waiting = nullptr;
     for (const delivery_number number : suspects_) {
@@ -204,7 +211,8 @@ task* scheduler::find_suspect() {
 }
 
 /// True if a pause or the drain does not let this waiting task start. The tasks of a failed batch
-/// have been counted, so they still run in a pause, and when only --max-tasks ends the worker.
+/// already count as started, so they still run during a pause, and during a drain that only
+/// --max-tasks has caused.
 bool scheduler::is_surplus(const task& held_task) const {
     if (is_paused(held_task.queue()) && !held_task.is_counted)
         return true;
@@ -217,10 +225,11 @@ bool scheduler::is_surplus(const task& held_task) const {
     return drain_.stopped_at || drain_.is_aborted || (!may_stay && held_task.is_held_by_broker());
 }
 
-/// Hands back the tasks that a drain or a pause leaves over, or that a suspect could take down.
+/// Hands back the tasks that may not start because of a drain or a pause, and those that would be
+/// redelivered if a suspect crashed the worker.
 void scheduler::hand_back_surplus() {
     const task* const suspect = find_suspect();
-    // A run that kills the worker during a hand-back would double all prefetched tasks.
+    // If a run killed the worker during a hand-back, all prefetched tasks would be duplicated.
     const bool clears_way = suspect != nullptr && consumers_.is_quiet(room_) &&
                             (!options_.prefetches() || slots_.busy_count() == 0);
     if ((!drain_.is_on && !clears_way && !is_any_paused()) || awaits_quiet())

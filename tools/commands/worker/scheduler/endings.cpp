@@ -9,11 +9,11 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// So many tasks for the next queue are in the outbox at a time.
+/// A task has at most this many chained tasks, for the next queue, in the outbox at a time.
 constexpr std::size_t chained_window = 256;
-/// For the results of all tasks that have left their slots.
+/// The memory limit for the unconfirmed results of all tasks that have left their slots.
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{16} << 20U;
-/// What a message in flight takes besides its body, roughly.
+/// The approximate memory that a message in flight needs besides its body.
 constexpr std::size_t message_overhead = 4096;
 /// How long a task may await its confirms without a slot.
 constexpr std::chrono::milliseconds unconfirmed_time_max{200};
@@ -29,7 +29,9 @@ void scheduler::complete(task& held_task, task_end end, run_result result,
     state::completing attempt{held_task.slot(), end, std::move(result), !copies.empty()};
     if (const auto& output = attempt.result.output)
         attempt.bytes = output->bytes.size() + (output->next_tasks.size() + 1) * message_overhead;
-    attempt.is_stalled = !attempt.slot; // it fails because its results were refused
+    // A task has no slot here if it fails because its results were refused, or if it was cancelled
+    // while it waited.
+    attempt.is_stalled = !attempt.slot;
     if (may_leave_slot(held_task, attempt)) {
         leave_slot(held_task);
         attempt.slot.reset();
@@ -41,8 +43,10 @@ void scheduler::complete(task& held_task, task_end end, run_result result,
             is_hurried ? deadlines_after_stop() : outbox::deadlines{});
 }
 
-/// With a prefetch, the next task need not wait for this one's confirms. It does wait if it could
-/// overtake chained tasks, or if a crash has to be traced to it; see crash_evidence.
+/// With a prefetch, a finished task may free its slot before its results are confirmed. It keeps
+/// the slot if the next task's results could overtake its chained tasks. It also keeps the slot if
+/// it or a later delivery may have crashed a worker, because the next crash must then be traced to
+/// the right task; see crash_evidence.
 bool scheduler::may_leave_slot(const task& held_task, const state::completing& attempt) const {
     const auto& output = attempt.result.output;
     return options_.prefetches() && attempt.end.outcome == task_outcome::done && output &&
@@ -65,7 +69,8 @@ outbox::deadlines scheduler::deadlines_after_stop() const {
     return {now_ + stop_grace, now_ + stop_grace, stop_grace};
 }
 
-/// As a copy at the end of the queue, because a requeue can count as a failed delivery.
+/// Hands the task back as a copy at the end of its queue, because a requeue can count as a failed
+/// delivery.
 void scheduler::hand_back(task& held_task, std::optional<std::chrono::milliseconds> ran_for) {
     if (held_task.facts.is_again && !ran_for) // the copy must show that the task may have run
         ran_for.emplace(0);
@@ -174,8 +179,9 @@ void scheduler::publish_results(task& held_task, state::completing& attempt,
     publish(held_task, std::move(messages), time_limits);
 }
 
-/// A task that has succeeded fails instead, so that it is kept. One that has failed is kept
-/// already, and replies without its output, or not at all.
+/// A task that has succeeded fails instead, so that it is kept in the failed queue. A task that has
+/// already failed sends its reply again without the output, or gives up the reply if there was no
+/// output to leave out.
 void scheduler::on_result_refused(task& held_task, state::completing& attempt,
                                   outbox::deadlines time_limits) {
     if (attempt.end.outcome == task_outcome::done) {
@@ -223,7 +229,7 @@ void scheduler::finish(task& held_task, task_end end, std::optional<int> exit_st
     leave_slot(held_task);
     outbox_.remove(held_task.number);
     if (held_task.claim)
-        end_lease(held_task, leases::aim::end); // it does not hold the task yet
+        end_lease(held_task, leases::aim::end); // the lease does not hold the task yet
     const task_name name = held_task.name();
     if (end.outcome == task_outcome::handed_back && held_task.is_held_by_broker()) {
         hand_back(held_task, held_task.ran_for(now_));
@@ -242,7 +248,7 @@ void scheduler::finish(task& held_task, task_end end, std::optional<int> exit_st
     emit(name, {.kind = event_kind::over, .end = end, .exit_status = exit_status});
 }
 
-/// Returns what becomes of a task that no delivery settles.
+/// Ends a task that has no delivery to acknowledge, and returns its actual outcome.
 task_outcome scheduler::finish_unclaimed(task& held_task, task_outcome outcome) {
     const bool has_result = scheduling::is_finished(outcome);
     const task_name name = held_task.name();
@@ -274,8 +280,7 @@ void scheduler::settle(const claim& task_claim, bool requeues, std::optional<awa
         consumers_.on_settling(*task_claim.from.consumer);
     poller_.on_settling(task_claim.from, now_);
     acks_.settle(task_claim.delivery, requeues, std::move(awaited));
-    if (!tasks_.contains(
-            task_claim.delivery)) // a redelivery that has taken the place of a lost one
+    if (!tasks_.contains(task_claim.delivery)) // a redelivery that has replaced a lost claim
         acks_.forget(task_claim.delivery);
 }
 
@@ -306,7 +311,9 @@ void scheduler::on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_
     if (remember_finished(ack.task, may_be_settled))
         return;
     emit(ack.task, {.kind = event_kind::ack_lost});
-    if (ack.lost_runs > 0) // nothing else shows that a channel without a consumer has closed
+    // If the broker closes a channel that has no consumer, only the failed acknowledgement shows
+    // it.
+    if (ack.lost_runs > 0)
         history_.record_crashes(ack.task.identity, ack.lost_runs);
 }
 

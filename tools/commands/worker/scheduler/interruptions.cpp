@@ -14,15 +14,16 @@ void scheduler::void_claim(task& held_task) {
         return;
     if (task_claim->from.consumer)
         consumers_.on_claim_lost(*task_claim->from.consumer);
-    end_lease(held_task, leases::aim::end); // it does not hold the task yet; the broker does
+    end_lease(held_task, leases::aim::end); // the broker holds the task; the lease does not yet
     if (task_claim->delivery != held_task.number)
         acks_.forget(task_claim->delivery);
 }
 
-/// The broker delivers these tasks again. Those that have not started are dropped.
+/// Drops the claims whose origin `are_lost` selects; the broker redelivers their tasks. Tasks that
+/// have not started are removed, and the others are passed to `on_active`.
 void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
                             const std::function<void(task&)>& on_active) {
-    send_settlements(); // those that were held back fail now, before their tasks come again
+    send_settlements(); // pending settlements must fail before their tasks are redelivered
     for (const delivery_number number :
          find([&](const task& each) { return each.claim && are_lost(each.claim->from); })) {
         task& each = tasks_.at(number);
@@ -35,7 +36,7 @@ void scheduler::void_claims(const std::function<bool(const origin&)>& are_lost,
     }
 }
 
-/// The task goes on if the worker will recognize its redelivery.
+/// The task keeps running if the worker will recognize its redelivery, unless --on-lost is kill.
 void scheduler::on_claim_lost(task& held_task) {
     const bool may_go_on = !options_.kills_on_loss && held_task.facts.identity.is_certain();
     if (may_go_on || held_task.abandoned_as || held_task.is_queue_deleted || !held_task.is_active())
@@ -45,7 +46,8 @@ void scheduler::on_claim_lost(task& held_task) {
     abandon(held_task, task_outcome::redelivered);
 }
 
-/// Without a drain or a shared limit, the worker gets them back like any other task.
+/// Fetches the redeliveries of tasks that have lost their claims; see redelivery_search. This is
+/// needed only during a drain or under a shared limit. Otherwise they arrive like any other task.
 void scheduler::fetch_redeliveries() {
     const bool has_shared_limit = !options_.shared_limits.empty();
     for (std::size_t queue = 0; queue < queues_.size(); ++queue) {
@@ -99,7 +101,7 @@ void scheduler::free_spared_channel(time_point now) {
         task& each = tasks_.at(number);
         if (const auto task_claim = std::exchange(each.claim, std::nullopt)) {
             history_.on_channel_lost(task_claim->from, now);
-            end_lease(each, leases::aim::end); // it does not hold the task yet
+            end_lease(each, leases::aim::end); // the lease does not hold the task yet
             settle(*task_claim, true);
         }
         each.is_active() ? on_claim_lost(each) : remove(each);
@@ -134,7 +136,8 @@ void scheduler::on_connection_ended(time_point now) {
     update();
 }
 
-/// Terminates the task's run. A message that is in flight is awaited for a moment.
+/// Ends the task with `outcome`, and terminates its run if it has one. If one of its messages is in
+/// flight, the outbox first waits briefly for the confirm.
 void scheduler::abandon(task& held_task, task_outcome outcome) {
     if (held_task.abandoned_as)
         return;
@@ -162,7 +165,7 @@ void scheduler::begin_drain(bool runs_held_tasks) {
     if (std::exchange(drain_.is_on, true))
         return;
     actions_.push(action::drain{});
-    if (!is_connected_) { // a worker that drains does not await their redelivery
+    if (!is_connected_) { // a draining worker does not wait for finished tasks to be redelivered
         for (const task_name& each : std::exchange(unacknowledged_, {})) {
             emit(each, {.kind = event_kind::runs_again});
             emit(each, {.kind = event_kind::ack_lost});

@@ -39,7 +39,7 @@ void scheduler::advance_lease(task& held_task) {
     }
 }
 
-/// Null if the task has ended, or has given up the lease.
+/// Returns null if the task has ended, or has given up the lease.
 task* scheduler::task_of_lease(std::uint64_t lease) {
     const delivery_number number = leases_.task_of(lease);
     return number == 0 ? nullptr : &tasks_.at(number);

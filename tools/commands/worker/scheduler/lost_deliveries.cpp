@@ -11,7 +11,7 @@ void lost_deliveries::on_delivery(const task_facts& task, time_point now) {
     if (!task.is_again || !ids_.contains(task.id))
         return;
     forget();
-    awaited_until_ = now + idle_watch::return_time_max; // for those of the other channels
+    awaited_until_ = now + idle_watch::return_time_max; // for the other channels' redeliveries
 }
 
 void lost_deliveries::on_answer() {
@@ -22,7 +22,7 @@ void lost_deliveries::on_answer() {
 void lost_deliveries::on_disconnected(std::set<std::string> held_ids, time_point now) {
     if (std::exchange(link_, link_state::settled) == link_state::settled)
         return;
-    // After two losses, the return of one task says nothing about the other connection.
+    // After two lost connections, a redelivery from one proves nothing about the other.
     ids_ = !have_returned_ && are_awaited(now) ? std::set<std::string>{} : std::move(held_ids);
     ids_.erase("");
     awaited_until_ = never;

@@ -11,28 +11,29 @@ namespace taskwire::tools::scheduling {
 
 /// Decides for one queue how long the deliveries of a lost connection may still come back.
 ///
-/// A connection has unsettled deliveries unless the broker has answered an idle worker since the
-/// last one; a frozen node also swallows acknowledgements, and deliveries that the worker never
-/// sees. The broker returns all deliveries of a node together, so the first redelivery ends the
-/// wait. If other workers get them, only the time limit does.
+/// A lost connection is assumed to have had unsettled deliveries, unless the broker has answered
+/// the idle worker since the last delivery. The worker cannot go by its own tasks, because a frozen
+/// node also swallows acknowledgements and deliveries. The broker requeues all deliveries of a node
+/// together, so the first redelivery ends the wait. If other workers receive the redeliveries, only
+/// `wait_max` ends it.
 /// *Thread safety*: none.
 class lost_deliveries {
   public:
-    /// With its defaults, RabbitMQ 4.3 takes about 132 s to return those of a frozen node.
+    /// With its defaults, RabbitMQ 4.3 takes about 132 s to requeue a frozen node's deliveries.
     static constexpr std::chrono::seconds wait_max{150};
 
-    // in
+    // --- inputs
     void on_delivery(const task_facts& task, time_point now);
     /// The worker is idle, and asks the broker about the queue.
     void on_question() { link_ = link_state::asking; }
     void on_answer();
-    /// `held_ids`: of the tasks that the worker has.
+    /// `held_ids` are the ids of the tasks that the worker holds.
     void on_disconnected(std::set<std::string> held_ids, time_point now);
     void on_reconnected(time_point now);
     /// Ends the wait for the losses so far.
     void forget();
 
-    // out
+    // --- state
     bool are_awaited(time_point now) const { return now < awaited_until_; }
     /// False from a loss until the first redelivery.
     bool have_returned() const { return have_returned_; }

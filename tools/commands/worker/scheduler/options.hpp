@@ -18,12 +18,14 @@ namespace taskwire::tools::scheduling {
 struct poll_intervals {
     /// While nothing is ready, the pause between polls grows to this.
     std::chrono::milliseconds idle{250};
-    /// Without room it still polls, to notice a queue that was deleted.
+    /// Without room the worker still polls at this interval, to notice a deleted queue.
     std::chrono::milliseconds busy{2'000};
-    /// For a queue that claims to be empty. A probe also keeps the queue from expiring. It needs
-    /// the control connection, which should be closed for most of the time.
+    /// The interval between probes of a queue that reports no tasks; see action::fetch. A probe
+    /// also keeps the queue from expiring. It needs the control connection, which should be closed
+    /// for most of the time.
     std::chrono::milliseconds probe{30'000};
-    /// A fetch for a spare slot waits briefly at an empty queue, in case that is federated.
+    /// At this interval a worker with a spare slot subscribes briefly to an empty queue, because a
+    /// federated queue pulls from its upstream only for a consumer.
     std::chrono::milliseconds federation{10'000};
 };
 
@@ -33,7 +35,7 @@ enum class long_run_policy { lease, warn, ignore };
 struct scheduler_options {
     std::size_t slot_count = 1; // concurrent runs
     std::size_t batch_size = 1; // tasks in one run, at most
-    /// Tasks that the worker holds, running or not; at least slot_count × batch_size.
+    /// The most tasks that the worker holds, running or not; at least slot_count × batch_size.
     std::size_t prefetch = 1;
     /// A worker with a single queue divides the prefetch among this many consumers.
     std::size_t consumer_count = 1;
@@ -43,7 +45,7 @@ struct scheduler_options {
 
     std::vector<std::uint32_t> weights = std::vector<std::uint32_t>(1, 1); // one for each queue
     bool is_strict = false; // the order of the queues counts, not their weights
-    /// No consumer waits at an empty queue, unless that queue needs one.
+    /// --poll: the worker keeps no consumer on an empty queue, unless that queue needs one.
     bool always_polls = false;
     std::uint64_t seed = 0; // decides which queue has the first turn
     poll_intervals polling = {};
@@ -53,9 +55,9 @@ struct scheduler_options {
 
     retry_policy retries = {};
     std::uint64_t breaker_threshold = 20; // consecutive failures; 0 turns the breaker off
-    /// If false, the breaker counts only failures that point at the command; see task_end.
+    /// If false, the breaker counts only failures that suggest a broken command; see task_end.
     bool counts_every_failure = false;
-    /// A run can crash the worker, so a task with one crash left runs alone.
+    /// A run can crash the worker, so a task that is one crash away from its limit runs alone.
     bool isolates_suspects = true;
 
     /// The broker's consumer timeout.
@@ -64,15 +66,15 @@ struct scheduler_options {
     std::chrono::milliseconds lease_time{std::chrono::minutes{10}};
 
     bool kills_on_loss = false;     // --on-lost kill
-    bool has_drain_timeout = false; // it bounds the outbox after a stop, too
-    /// A run counts against the rates only from scheduler::on_run_started().
+    bool has_drain_timeout = false; // that timeout then replaces the outbox's limits after a stop
+    /// If true, the rate limits count a run from scheduler::on_run_started(), not from action::run.
     bool awaits_run_starts = false;
 
     std::size_t queue_count() const { return weights.size(); }
     std::size_t prefetch_share(std::uint32_t weight) const {
         return prefetch * weight / std::accumulate(weights.begin(), weights.end(), std::size_t{0});
     }
-    /// True if it takes tasks before it has a slot for them.
+    /// True if the worker takes tasks before it has a slot for them.
     bool prefetches() const { return prefetch > slot_count * batch_size; }
     /// The mean time between starts under the slowest rate; zero without a rate.
     std::chrono::nanoseconds start_interval() const {
@@ -86,7 +88,8 @@ struct scheduler_options {
         return rate.interval.count() > 0 || task_count_max || !shared_limits.empty();
     }
     bool has_several_queues() const { return queue_count() > 1; }
-    /// True if a free slot is not enough to let the broker deliver a queue's next task.
+    /// True if a free slot alone does not justify giving a queue credit, so tasks are normally
+    /// fetched.
     bool fetches_on_demand() const {
         return always_polls || has_several_queues() || !shared_limits.empty();
     }

@@ -8,9 +8,10 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A queue also refuses messages for a moment while its node stops.
+/// One refusal is not final, because a queue also refuses messages briefly while its node stops.
 constexpr unsigned refusal_count_max = 3;
-/// A full queue may have room for only a few messages, so the rate doubles with each round trip.
+/// Each confirm releases this many messages from the backlog, so the rate doubles with each round
+/// trip. Sending all at once would be wasteful: a full queue may have room for only a few.
 constexpr std::size_t retries_per_confirm = 2;
 
 } // namespace
@@ -42,8 +43,8 @@ time_point outbox::gives_up_at(const entry& owner) const {
                : owner.until.retry_until;
 }
 
-/// A message that was `refused` backs off apart from other tasks, whose confirms would use up its
-/// few tries at once.
+/// Each task has a separate backlog for its `refused` messages. In a shared backlog, the confirms
+/// of other tasks would trigger retries and use up the few tries at once.
 outbox::backlog_key outbox::key_of(delivery_number task, const outgoing& message) {
     return {message.to, message.address, message.retry_queue, message.refusal_count > 0 ? task : 0};
 }
@@ -112,7 +113,7 @@ outbox::result outbox::conclude(delivery_number task, bool is_confirmed) {
 
 outbox::results outbox::on_published(std::uint64_t number, publish_result outcome, time_point now) {
     auto answered = in_flight_.extract(number);
-    if (!answered) // its task has given up on it
+    if (!answered) // the outbox has already given up on this message
         return {};
     const delivery_number task = answered.mapped().task;
     outgoing& message = answered.mapped().message;

@@ -14,20 +14,20 @@ namespace taskwire::tools::scheduling {
 enum class publish_result {
     confirmed,      // and not returned: a queue has the message
     failed,         // another try may succeed
-    refused,        // this result will probably never be accepted, but other messages will
-    undeliverable,  // the same, and its queue has had enough tries
-    no_retry_queue, // it is missing and cannot be declared, or the message is too large for it
+    refused,        // the broker will probably never accept this message, but accepts others
+    undeliverable,  // like `refused`, but no further try is made
+    no_retry_queue, // the retry queue cannot be declared, or the message is too large for it
     forbidden,      // no message will be accepted, so the worker must stop
 };
 
 /// Every task ends by one rule: publish zero or more messages, await their confirms, acknowledge.
 /// The outbox does the first two steps, and publishes a message again if the broker refuses it.
-/// It backs off for each destination, and resumes as soon as that confirms a message.
+/// Each destination has its own backoff, which ends as soon as that destination confirms a message.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class outbox {
   public:
-    /// A message in flight should be awaited for longer than new tries begin. If the outbox gives
-    /// up on it and it still arrives, the task exists twice.
+    /// The wait for a confirm should last longer than the retries: if the outbox gives up on a
+    /// message in flight and the message still arrives, the task exists twice.
     struct deadlines {
         time_point retry_until = never;
         time_point confirm_until = never;
@@ -37,10 +37,10 @@ class outbox {
     /// The outbox has finished with a task.
     struct result {
         delivery_number task = 0;
-        bool is_confirmed = false;  // all of its messages
-        bool is_redirected = false; // to the failed queue, for lack of a retry queue
-        bool is_refused = false;    // a message, several times
-        deadlines until = {};       // as they were last
+        bool is_confirmed = false;  // all of the task's messages are confirmed
+        bool is_redirected = false; // the copy went to the failed queue for lack of a retry queue
+        bool is_refused = false;    // the broker has refused one message for good
+        deadlines until = {};       // the task's deadlines, including any shorten()
     };
     using results = std::vector<result>;
 
@@ -50,9 +50,9 @@ class outbox {
     /// forbidden. Otherwise on_published() or on_deadline() returns it later.
     std::optional<result> put(delivery_number task, std::vector<outgoing> messages,
                               deadlines time_limits);
-    /// Moves a task's deadlines forward. Messages that await their next try get it at once.
+    /// Makes a task's deadlines earlier. Messages that await their next try are sent at once.
     void shorten(delivery_number task, deadlines time_limits);
-    /// No result follows.
+    /// Drops a task's messages. No result is reported for the task.
     void remove(delivery_number task);
 
     results on_published(std::uint64_t number, publish_result outcome, time_point now);

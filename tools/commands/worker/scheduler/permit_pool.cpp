@@ -12,29 +12,32 @@ namespace {
 
 /// All workers of a limit, of whatever release, must agree on this.
 constexpr std::uint64_t rate_permits_max = 32;
-/// The permits of a burst pile up while the broker takes no records.
+/// A cap is needed because the permits of a burst pile up while the broker accepts no records.
 constexpr std::uint64_t held_permits_max = 1'000;
 constexpr std::uint64_t candidates_max = 8;
 /// An unused permit is kept this long for the next task.
 constexpr std::chrono::milliseconds permit_idle_max{100};
 constexpr std::chrono::hours renewal_interval{1};
 constexpr std::chrono::seconds line_interval{1};
-/// Between the attempts of all waiting workers together, and between those of one.
+/// The mean gap between the attempts of all waiting workers together, and the bounds for the mean
+/// pause of one worker.
 constexpr std::chrono::milliseconds attempt_gap{60};
 constexpr std::chrono::milliseconds attempt_pause_min{100};
 constexpr std::chrono::seconds attempt_pause_max{10};
-/// A slower answer is a stall, and says nothing about the next one.
+/// A slower answer is an outlier, and does not predict the next round trip.
 constexpr std::chrono::seconds round_trip_max{1};
-/// Acquiring a permit takes too long for workers to keep their starts less far apart.
+/// Workers do not try to space their starts closer than this, because acquiring a permit takes too
+/// long.
 constexpr std::chrono::milliseconds spacing_min{40};
-/// Both are well within reclaim_time.
+/// The pauses between tries to reconnect, with and without permits to reclaim. Both are well within
+/// reclaim_time.
 constexpr std::chrono::milliseconds holder_restore_pause{250};
 constexpr std::chrono::milliseconds other_restore_pause{2'000};
 
 } // namespace
 
-/// About one permit for each start in a second, so that workers can divide the rate. A window must
-/// be a whole number of periods, which may cost up to 3% of the rate.
+/// There is about one permit for each start per second, so that workers can divide the rate. A
+/// window must be a whole number of periods, which may cost up to 3% of the rate.
 permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanoseconds window) {
     const auto per_second = static_cast<std::uint64_t>(
         std::chrono::seconds{static_cast<std::int64_t>(start_count)} / window);
@@ -43,13 +46,14 @@ permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanosecond
     while (start_count % count * 100 > start_count * 3)
         --count;
     const auto period = window / static_cast<std::int64_t>(start_count / count);
-    // Commands differ in how long they take to start.
+    // The margin allows for commands that differ in how long they take to start.
     const std::chrono::nanoseconds margin =
         period < std::chrono::seconds{1} ? period / 100 : std::chrono::milliseconds{20};
     return {count, period + margin};
 }
 
-/// Commands that start together differ more in how long they take for that.
+/// The margin can be larger than in permits_for_rate(), because the start-up times of commands vary
+/// more when they start together.
 permit_limit permits_for_burst(std::uint64_t start_count, std::chrono::nanoseconds window,
                                std::uint64_t burst) {
     const auto period = window / static_cast<std::int64_t>(start_count / burst);
@@ -86,7 +90,8 @@ void permit_pool::end_runs(std::uint64_t running, time_point now) {
         std::ranges::find(permits_, never, &permit::free_at)->free_at = now;
 }
 
-/// A task that has been taken keeps its permit.
+/// Marks the free permits that are unused or owed to other workers. Permits for tasks that the
+/// worker has already taken are kept.
 void permit_pool::retire(const permit_demand& demand, time_point now) {
     const time_point soon = now + rate_limiter::lead;
     std::uint64_t spare = saturating_sub(count_free(soon), demand.taken);
@@ -95,7 +100,7 @@ void permit_pool::retire(const permit_demand& demand, time_point now) {
             continue;
         const bool is_unused = spare > demand.wanted && each.free_at + permit_idle_max <= now;
         const bool is_owed = owed_count_ > 0 && each.acquired_at + turn <= soon;
-        if (is_owed) { // the others get time to take it
+        if (is_owed) { // pause, so that another worker can take the permit
             --owed_count_;
             const auto pause =
                 std::max<std::chrono::nanoseconds>(draw_pause(now), 2 * attempt_pause_min);
@@ -115,7 +120,7 @@ std::uint64_t permit_pool::room(time_point now) const {
     return now < trusted_until_ ? count_free(now + rate_limiter::lead) : 0;
 }
 
-/// It takes the permit that was used last, so that those which are not needed become idle.
+/// Takes the most recently used permit, so that surplus permits become idle and are released.
 void permit_pool::reserve(time_point now) {
     const auto chosen = std::ranges::max_element(permits_, {}, [now](const permit& each) {
         return each.is_free(now) ? each.free_at : time_point::min();
@@ -140,7 +145,8 @@ time_point permit_pool::unrecorded_until(time_point now) const {
     return result;
 }
 
-/// The only permit of a rate stays, so that the next start need not wait for the broker.
+/// A burst's permit is released once its start is recorded. The single permit of a slow rate is
+/// kept, so that the next start need not wait for the broker.
 void permit_pool::on_recorded(time_point period_end) {
     const auto recorded = std::ranges::find(permits_, period_end, &permit::free_at);
     if (recorded == permits_.end())
@@ -175,7 +181,8 @@ time_point permit_pool::request_at() const {
     return std::min({line_due_at(), missing_count_ > 0 ? attempt_at_ : never, renew_at_});
 }
 
-/// A holder watches the line. A worker that only waits counts it no more often than it tries.
+/// A worker with permits counts the waiting line regularly. A worker that only waits counts it no
+/// more often than it tries for a permit.
 time_point permit_pool::line_due_at() const {
     if (!permits_.empty() || is_in_line_ != is_waiting())
         return line_stale_at_;
@@ -245,7 +252,8 @@ void permit_pool::on_answer(std::uint64_t number, time_point now) {
     }
 }
 
-/// Occupied permits are reclaimed whatever the count is, so they must not start another run.
+/// After a failure, the worker reclaims its occupied permits without checking the limit. They must
+/// therefore not start another run.
 void permit_pool::on_failure(time_point now) {
     std::erase_if(permits_, [now](const permit& each) { return each.free_at <= now; });
     for (permit& each : permits_)
@@ -260,8 +268,9 @@ void permit_pool::on_failure(time_point now) {
 
 // --- acquiring permits
 
-/// Counting is cheaper than subscribing, and does not get in the way of other workers. Waiting
-/// workers try for one permit each, so that they can all succeed.
+/// An attempt starts with a count, which is cheaper than subscribing and does not disturb the
+/// attempts of other workers. Waiting workers try for one permit each, so that they can all
+/// succeed.
 void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
     const std::uint64_t available = std::max<std::uint64_t>(
         saturating_sub(limit_.count + dead_count_, taken), now >= roll_call_at_ ? 1 : 0);
@@ -273,8 +282,9 @@ void permit_pool::on_first_count(std::uint64_t taken, time_point now) {
         end_attempt(taken, now);
 }
 
-/// A count that has grown means that another worker has just started a task. Waiting for the next
-/// gap spreads the permits of a rate over its period, and they keep that rhythm.
+/// Returns true if the attempt is put off because the count has grown, which means that another
+/// worker has just started a task. Waiting for about an interval spreads the permits of a rate over
+/// its period, and later starts keep that spacing.
 bool permit_pool::gives_way(std::uint64_t taken, time_point now) {
     const std::uint64_t others = saturating_sub(taken, candidate_count_);
     const bool has_grown = others > std::exchange(last_count_, taken);
@@ -285,7 +295,7 @@ bool permit_pool::gives_way(std::uint64_t taken, time_point now) {
     last_count_ = others;
     candidate_count_ = 0;
     phase_ = phase::idle;
-    // The pauses of two workers must differ by a round trip, or they meet again.
+    // The pauses of two workers must differ by a round trip, or their attempts collide again.
     const auto jitter = std::max(limit_.interval() / 2, 6 * round_trip_);
     attempt_at_ =
         now + limit_.interval() * 3 / 4 + jitter * static_cast<std::int64_t>(random_() % 51) / 50;
@@ -316,9 +326,10 @@ void permit_pool::end_attempt(std::uint64_t taken, time_point now) {
         attempt_at_ = std::max(attempt_at_, now + limit_.interval());
 }
 
-/// The pause grows with the line, so the broker's load does not. It shrinks with the number of
-/// permits that can change hands, and for a worker whose turn is overdue. It lasts several
-/// round trips, or workers that have raced for a permit would meet again at every attempt.
+/// Returns a random pause before the next attempt. It grows with the waiting line, so that more
+/// workers do not mean more load on the broker. It is shorter if many permits can change hands, or
+/// if this worker's turn is overdue. It lasts several round trips, or workers that have raced for a
+/// permit would collide at every attempt.
 std::chrono::nanoseconds permit_pool::draw_pause(time_point now) {
     const auto waiting = static_cast<std::int64_t>(rival_count_ + 1);
     const auto count = static_cast<std::int64_t>(limit_.has_burst() ? 1 : limit_.count);

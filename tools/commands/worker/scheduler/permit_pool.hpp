@@ -13,7 +13,7 @@ namespace taskwire::tools::scheduling {
 /// A limit that all workers share, as a number of permits. Each run needs one.
 struct permit_limit {
     std::uint64_t count = 1;
-    /// For a rate: how long a start occupies its permit. Zero means until the run ends.
+    /// How long a start occupies its permit under a rate limit. Zero means until the run ends.
     std::chrono::nanoseconds period{0};
 
     bool is_rate() const { return period.count() > 0; }
@@ -22,7 +22,7 @@ struct permit_limit {
     /// True if the period is too long for an exiting worker to wait for its end. The broker then
     /// keeps a record of each start, which counts as a taken permit until it expires.
     bool records_starts() const { return period > std::chrono::milliseconds{1'100}; }
-    /// True if a permit serves one start, and is replaced by the record of that.
+    /// True if a permit serves only one start, and is then replaced by the record of that start.
     bool has_burst() const { return count > 1 && records_starts(); }
     /// True if the workers try to keep their starts an interval() apart.
     bool spreads_starts() const { return count > 1 && is_rate() && !has_burst(); }
@@ -30,15 +30,15 @@ struct permit_limit {
 
 /// Permits that allow at most `start_count` starts in any `window`, evenly spread.
 permit_limit permits_for_rate(std::uint64_t start_count, std::chrono::nanoseconds window);
-/// The same, but `burst` of them at once. That is at most `start_count`.
+/// Like permits_for_rate(), but `burst` tasks may start at once. `burst` is at most `start_count`.
 permit_limit permits_for_burst(std::uint64_t start_count, std::chrono::nanoseconds window,
                                std::uint64_t burst);
 
-/// What a worker needs permits for, in runs.
+/// A worker's demand for permits, counted in runs.
 struct permit_demand {
     std::uint64_t running = 0;
-    std::uint64_t taken = 0;  // their tasks are in the worker, or on their way to it
-    std::uint64_t wanted = 0; // their tasks are ready in the broker, and slots are free
+    std::uint64_t taken = 0;  // runs whose tasks are in the worker, or on their way to it
+    std::uint64_t wanted = 0; // runs that have a free slot, and tasks ready in the broker
     bool has_tasks = true;    // false if the worker only wants to probe an empty queue
 };
 
@@ -49,7 +49,7 @@ struct permit_request {
         hold,       // subscribe or cancel until the worker has `count` consumers; no answer
         count,      // how many permits are taken?
         roll_call,  // how many of them belong to live cluster nodes? 0 if that is unknown
-        count_line, // have `count` (0 or 1) places in the waiting line; how many wait there?
+        count_line, // join (`count` 1) or leave (0) the waiting line; how many are in it?
         renew,      // keep the limit's queues from expiring; no answer
     };
     kind type = kind::count;
@@ -60,8 +60,9 @@ struct permit_request {
 /// subscribes, then reads the number of consumers, and keeps the permit if that is within the
 /// limit. Of two workers that race, the later one counts both, so the limit holds.
 ///
-/// It keeps a permit from task to task, and gives it up when it has no use for it, or after a turn
-/// if other workers wait. It has no I/O and no clock, and makes one request at a time.
+/// The pool keeps a permit from task to task. It releases the permit when it has no use for it, or
+/// after `turn` if other workers are waiting. It has no I/O and no clock, and makes one request at
+/// a time.
 /// *Thread safety*: none.
 class permit_pool {
   public:
@@ -74,7 +75,8 @@ class permit_pool {
     permit_pool(const permit_limit& limit, std::uint64_t seed);
 
     // --- for the scheduler
-    /// Gives up the permits that should go. Call it before room(), and at changes_at().
+    /// Releases unused permits, and those owed to other workers. Call it before room(), and at
+    /// changes_at().
     void update(const permit_demand& demand, time_point now);
     /// For how many runs the worker may hold tasks.
     std::uint64_t room(time_point now) const;
@@ -105,7 +107,7 @@ class permit_pool {
     struct permit {
         time_point acquired_at;
         time_point free_at;       // `never` while it is reserved
-        bool is_retiring = false; // it starts nothing more, and goes when it is free
+        bool is_retiring = false; // it starts no more runs, and is released once it is free
         bool needs_record = false;
 
         bool is_free(time_point time) const { return !is_retiring && free_at <= time; }
@@ -131,7 +133,7 @@ class permit_pool {
     phase phase_ = phase::lost;
     std::optional<permit_request> unanswered_;
     time_point asked_at_ = {};
-    std::chrono::nanoseconds round_trip_{0}; // of the last count
+    std::chrono::nanoseconds round_trip_{0}; // of the last `count` request
     time_point trusted_until_ = {};
     time_point renew_at_ = never;
     time_point occupied_until_ = {};
@@ -141,7 +143,9 @@ class permit_pool {
     std::uint64_t consumer_count_ = 0;
     std::uint64_t candidate_count_ = 0; // consumers that are not permits yet
     std::uint64_t missing_count_ = 0;   // permits that the worker would use now
-    std::uint64_t last_count_ = 0;      // of taken permits, since the worker has missed any
+    /// The last known number of taken permits; see gives_way(). It falls back to this worker's own
+    /// permits when the worker has lacked none for a period.
+    std::uint64_t last_count_ = 0;
     time_point missed_at_ = {};
     time_point attempt_at_ = {};
 
@@ -149,12 +153,13 @@ class permit_pool {
     time_point line_stale_at_ = {};
     bool is_in_line_ = false;
     std::uint64_t rival_count_ = 0; // other workers in the line
-    std::uint64_t owed_count_ = 0;  // permits to pass on to them
+    std::uint64_t owed_count_ = 0;  // permits to pass on to those workers
 
-    /// The broker counts the consumers of a dead cluster node until it returns. This estimate only
-    /// decides whether an attempt is worthwhile; each permit then needs a roll call of its own.
+    /// The estimated number of permits on dead cluster nodes, whose consumers the broker counts
+    /// until the node returns. The estimate only decides whether an attempt is worthwhile; each
+    /// attempt that exceeds the limit then needs a roll call of its own.
     std::uint64_t dead_count_ = 0;
-    std::uint64_t counted_ = 0; // before the roll call
+    std::uint64_t counted_ = 0; // the consumer count that led to the roll call
     time_point roll_call_at_ = never;
     backoff roll_call_pause_{std::chrono::seconds{10}, std::chrono::seconds{60}};
 };

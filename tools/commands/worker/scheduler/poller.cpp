@@ -8,7 +8,8 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// After a bulk fetch that brought nothing: the queue may have a single active consumer.
+/// How long bulk fetches stop after one has brought nothing, because the queue may have a single
+/// active consumer.
 constexpr std::chrono::minutes bulk_pause{1};
 
 } // namespace
@@ -53,7 +54,7 @@ void poller::on_start(std::size_t queue, std::chrono::nanoseconds rate_time) {
 }
 
 void poller::on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now) {
-    // The slot must not pass over a newer task.
+    // With --strict, poll again before the slot is reused: the first queue may have a new task.
     if (options_.is_strict && sources_.front().ready == 0U)
         counts_expire_at_ = now;
     if (run_time < queue_selector::run_time_min && !is_rate_bound_)
@@ -131,8 +132,9 @@ time_point poller::on_fetched(const action::fetch& fetch_action, std::optional<s
         set_ready(queue_source, saturating_sub(queue_source.ready.value_or(0), fetch_action.count),
                   now);
     const bool is_estimate = fetch_action.uses_consumer && answered.tasks_left == 0;
-    // Poll before serving a lower queue, and before fetching the half that was left for others:
-    // a consumer that comes too late keeps its batch waiting for new tasks.
+    // The count is only an estimate here. Poll again before serving a lower queue, and before
+    // fetching the half that was left for other workers: if they have taken it, the temporary
+    // consumer would keep its batch waiting for new tasks.
     const bool needs_count =
         options_.is_strict || (options_.batch_size > 1 && fetch_action.count > 1);
     if (needs_count && is_estimate && queue_source.ready < options_.batch_size)
@@ -212,7 +214,8 @@ bool poller::fetch_without_room(std::size_t queue, time_point now) {
     return true;
 }
 
-/// Weights divide what is scarce. So while a rate leaves slots idle, slot time is free.
+/// Charges each queue for the slot time that it has used. Weights divide the scarce resource, so
+/// slot time is not charged while a rate limit leaves slots idle.
 void poller::account(const capacity& room, time_point now) {
     is_rate_bound_ = room.is_rate_bound;
     const std::chrono::duration<double> passed = now - std::exchange(planned_at_, now);
@@ -293,7 +296,7 @@ bool poller::awaits_poll(time_point now) const {
 }
 
 void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_point now) {
-    bool awaits_higher_task = false; // with --strict, tasks of lower queues must not overtake it
+    bool awaits_higher_task = false; // with --strict, lower queues must not overtake that task
     for (std::size_t queue = 0; queue < sources_.size(); ++queue) {
         if (awaits_higher_task) {
             slots_[queue].granted = 0;
@@ -308,7 +311,8 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
         task_limit = saturating_sub(task_limit, granted - space);
         const std::uint64_t wanted = std::min({space, queue_source.takeable, task_limit});
         task_limit -= wanted;
-        // A probe's task would be taken for this fetch's, and release the slot reserved for it.
+        // No fetch is sent during a probe: the probe's task would be mistaken for the fetch's, and
+        // would release the slot that is reserved for the fetch.
         const bool is_asking = queue_source.fetch.is_in_flight() ||
                                queue_source.poll.is_in_flight() ||
                                queue_source.probe.is_awaited(now);
@@ -320,8 +324,8 @@ void poller::send_fetches(const capacity& room, std::uint64_t task_limit, time_p
     }
 }
 
-/// A temporary consumer must fill its prefetch, or it cannot be cancelled safely. So it leaves half
-/// of the tasks for other workers that have seen the same count.
+/// A temporary consumer must fill its prefetch, or it cannot be cancelled safely. So a bulk fetch
+/// leaves half of the ready tasks for other workers that have seen the same count.
 void poller::send_fetch(std::size_t queue, std::uint64_t wanted, time_point now) {
     source& queue_source = sources_[queue];
     const std::uint64_t bulk = std::min(wanted, queue_source.ready.value_or(0) / 2);

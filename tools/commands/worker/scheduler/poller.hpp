@@ -17,7 +17,7 @@ namespace taskwire::tools::scheduling {
 /// Takes tasks on demand. While the worker has room, it polls the counts of all queues, lets the
 /// queue_selector divide the free slots, and fetches exactly the tasks that fit. Tasks that wait
 /// for a batch to fill stay in the broker.
-/// *Lifetimes*: what it gets by reference is borrowed. *Thread safety*: none.
+/// *Lifetimes*: the constructor's arguments are borrowed. *Thread safety*: none.
 class poller {
   public:
     /// The first pause between polls after a task.
@@ -30,14 +30,15 @@ class poller {
     static constexpr std::chrono::milliseconds slow_answer{200};
     /// After an acknowledgement, a pinned consumer has this long to bring its queue's next task.
     static constexpr std::chrono::milliseconds delivery_wait{100};
-    /// The same for its first task on a connection.
+    /// Like delivery_wait, but for the consumer's first task on a connection.
     static constexpr std::chrono::milliseconds first_delivery_wait{250};
     static constexpr std::uint64_t bulk_size_min = 8;
-    /// A queue that has shown a leader is fetched from for this long, even if it is empty.
+    /// For this long after a queue has proved to have a leader, it is safe to fetch from even if it
+    /// is empty.
     static constexpr std::chrono::seconds leader_lifetime{2};
 
-    /// Tasks that appear this soon after a fetch has waited at an empty queue may be from its
-    /// upstream. The next such fetch then comes this long after the last task.
+    /// If tasks appear this soon after a federation fetch, they may come from the queue's upstream.
+    /// The next federation fetch then follows this long after the last task; see poll_intervals.
     static constexpr std::chrono::milliseconds upstream_time{500};
 
     poller(const scheduler_options& options, const consumer_set& consumers, action_queue& actions);
@@ -46,26 +47,28 @@ class poller {
                     time_point now);
     void on_connected(bool has_unlimited_timeout, time_point now);
 
-    /// `rate_time`: the part of the rate limit that the run uses up. It counts like slot time.
+    /// `rate_time` is the part of the rate limit that the run uses up. The queue is charged for it
+    /// like slot time.
     void on_start(std::size_t queue, std::chrono::nanoseconds rate_time);
     void on_end(std::size_t queue, std::chrono::nanoseconds run_time, time_point now);
     void on_delivery(const origin& delivery_origin, time_point now);
     void on_settling(const origin& delivery_origin, time_point now);
-    /// Both return when the request was sent. `ready` is empty if the answer has no count.
+    /// Both return the time at which the request was sent. `ready` is empty if the answer has no
+    /// count.
     time_point on_polled(std::size_t queue, const std::optional<queue_counts>& counts,
                          time_point now);
     time_point on_fetched(const action::fetch& fetch_action, std::optional<std::uint32_t> ready,
                           time_point now);
 
-    /// Fetches one task if a recent poll has shown any, and then returns true. The queue need not
-    /// be one that is otherwise polled.
+    /// Fetches one task regardless of the room, if a recent poll has shown any. Returns true if it
+    /// has sent the fetch. This also works for a queue that is not otherwise polled.
     bool fetch_without_room(std::size_t queue, time_point now);
     /// Polls and fetches, as far as the room allows.
     void plan(const capacity& room, time_point now);
 
     /// Tasks that are being fetched.
     std::uint64_t incoming(std::size_t queue, time_point now) const;
-    /// Tasks that it would fetch if it had room. A probe that is due counts as one.
+    /// Tasks that the poller would fetch if there were room. A probe that is due counts as one.
     std::uint64_t backlog(std::size_t queue, time_point now) const;
     /// True if a task has waited long enough for its batch. If not, the scheduler is woken then.
     bool is_batch_due(const capacity& room, std::size_t queue, time_point now) const;
@@ -90,7 +93,7 @@ class poller {
     struct source {
         queue_access access = {};
         consumer_uses uses = {};
-        std::optional<std::uint64_t> ready = {}; // empty until a poll has told
+        std::optional<std::uint64_t> ready = {}; // empty while the count is unknown
         time_point ready_since = never;
         time_point polled_at = {};
         request poll = {};
@@ -99,15 +102,15 @@ class poller {
         bool is_slow = false;
         time_point probe_at = never;
         time_point federation_at = never; // see poll_intervals
-        time_point waited_at =
-            time_point::min(); // the end of the last such fetch; `never` during it
+        /// When the last federation fetch ended; `never` while one is in flight.
+        time_point waited_at = time_point::min();
         bool is_pulling = false;
         time_point leader_seen_at = time_point::min();
         time_point bulk_allowed_at = {};
         time_point delivery_due_at = {}; // see delivery_wait
         std::uint64_t takeable = 0;      // ready tasks that are worth fetching now
         std::uint64_t reserved = 0;      // slots for its tasks that are here or on their way
-        std::uint64_t gap = 0;           // in the batch that the worker already holds
+        std::uint64_t gap = 0;           // free places in the batch that the worker holds
 
         bool is_polled() const { return std::holds_alternative<fetching>(access); }
         bool is_overdue(time_point now) const {

@@ -3,7 +3,7 @@
 
 namespace taskwire::tools::scheduling {
 
-/// A multiple of the interval, so that the probes of all queues coincide.
+/// Returns a multiple of the interval, so that the probes of all queues coincide.
 time_point poller::next_probe_at(time_point now, std::chrono::milliseconds interval) {
     return time_point(interval * ((now.time_since_epoch() + interval * 3 / 2) / interval));
 }
@@ -23,7 +23,8 @@ void poller::on_task_seen(source& queue_source, time_point now) const {
         postpone(queue_source.federation_at, options_.polling.federation, now);
 }
 
-/// True if the queue claims to be empty, and a task that came all the same could start.
+/// True if the queue reports no tasks, and there is room for a task should a fetch bring one
+/// anyway.
 bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
     const source& queue_source = sources_[queue];
     const queue_capacity& queue_room = room.queues[queue];
@@ -32,7 +33,7 @@ bool poller::may_try_empty(const capacity& room, std::size_t queue) const {
            !queue_source.fetch.is_in_flight();
 }
 
-/// A probe may bring a task, so it needs a slot like any fetch. Returns how many it has used.
+/// A probe may bring a task, so it needs a slot like any fetch. Returns the number of slots used.
 std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count, time_point now) {
     std::uint64_t count = 0;
     for (std::size_t queue = 0; queue < sources_.size() && count < free_count; ++queue) {
@@ -46,8 +47,9 @@ std::uint64_t poller::send_probes(const capacity& room, std::uint64_t free_count
     return count;
 }
 
-/// A fetch without a leader would cost the main connection, so a probe comes first. The probes of
-/// all queues precede the fetches, which keeps their connection open only briefly.
+/// Sends temporary consumers to empty queues, in case they are federated. A fetch from a queue
+/// without a leader would make the broker close the main connection, so a probe comes first. The
+/// probes of all queues precede the fetches, so that the control connection is open only briefly.
 void poller::serve_federation(const capacity& room, std::uint64_t spare_count, time_point now) {
     std::vector<std::size_t> due;
     for (std::size_t queue = 0; queue < sources_.size() && spare_count > 0; ++queue) {

@@ -29,8 +29,8 @@ queue_selector::queue_selector(const scheduler_options& options) : is_strict_(op
     }
 }
 
-/// The time that was charged since the last selection is owed to the queues that competed all the
-/// while, by their weights.
+/// Credits the time that was charged since the last selection to the queues that wanted slots both
+/// then and now, in proportion to their weights.
 void queue_selector::settle_credits(std::span<const slot_request> requests) {
     double used_s = 0;
     double weight = 0;
@@ -61,7 +61,7 @@ void queue_selector::select(std::span<slot_request> requests, std::uint64_t free
         const double share = shared * queues_[queue].weight / weight;
         const std::uint64_t slot_count = requests[queue].occupied + requests[queue].granted;
         const double bonus = std::clamp(queues_[queue].credit_s / credit_s_per_slot, -1.0, 1.0);
-        // The first slot of a share is never lent: the borrower's task might run for hours.
+        // A queue's first slot is never lent to another queue, whose task might run for hours.
         return std::pair(slot_count == 0 && share >= 1,
                          share - static_cast<double>(slot_count) + bonus);
     };

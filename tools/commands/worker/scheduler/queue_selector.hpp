@@ -11,17 +11,17 @@
 
 namespace taskwire::tools::scheduling {
 
-/// One queue's side of a selection, in slots.
+/// One queue's input to a selection, and its result. All numbers are slots.
 struct slot_request {
     std::uint64_t occupied = 0;
-    std::uint64_t wanted = 0;  // besides those
+    std::uint64_t wanted = 0;  // in addition to `occupied`
     std::uint64_t granted = 0; // the result
 };
 
 /// Divides free slots among the queues that have tasks, strictly in their order or by weight.
 ///
-/// Weights share slot time. A queue that has had less than its share gets up to one slot more than
-/// its share, until it has caught up. A queue without tasks saves nothing up.
+/// Weights divide slot time. A queue that has had less than its share gets up to one slot more than
+/// its share, until it has caught up. A queue earns no credit while it has no tasks.
 /// *Thread safety*: none.
 class queue_selector {
   public:
@@ -41,7 +41,7 @@ class queue_selector {
   private:
     struct entry {
         double weight = 1;
-        double credit_s = 0;  // the slot time by which it is behind its share
+        double credit_s = 0;  // the slot time by which the queue is behind its share
         bool competes = true; // it wanted slots at the last selection
     };
 

@@ -8,11 +8,11 @@
 
 namespace taskwire::tools::scheduling {
 
-/// When to fetch from a queue without a permit or during a drain, to get back the tasks that were
-/// running or had just finished when the connection was lost. They need only an acknowledgement,
-/// and the next worker would run them again. The broker puts them at the head of the queue. Any
-/// other task that such a fetch brings is handed back and loses its place, so the search allows few
-/// misses.
+/// Decides when to fetch from a queue without a permit or during a drain, to get back the tasks
+/// that were running or had just finished when the connection was lost. Those tasks need only an
+/// acknowledgement, whereas another worker would run them again. The broker requeues them at the
+/// head of the queue. Any other task that such a fetch brings is a miss: it is handed back and
+/// loses its place, so the search allows only a few misses.
 /// *Thread safety*: none.
 class redelivery_search {
   public:
@@ -32,7 +32,8 @@ class redelivery_search {
     bool is_fetching() const { return is_fetching_; }
 
   private:
-    /// The broker may notice the loss only after some heartbeats.
+    /// The pauses grow, because the broker may notice the lost connection only after some
+    /// heartbeats.
     static constexpr std::array<std::chrono::milliseconds, 3> pauses{
         std::chrono::milliseconds{200}, std::chrono::seconds{15}, std::chrono::minutes{3}};
 

@@ -9,10 +9,11 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// A service manager or a terminal signals its processes one after another.
+/// A service manager or a terminal signals processes one after another, so the worker and its
+/// command can get the same signal up to this long apart.
 constexpr std::chrono::seconds signal_spread{1};
 
-/// No retry queue has just this time, so the copy goes the way of a delayed task.
+/// There may be no retry queue for exactly this delay, so the copy is sent as a delayed task.
 void postpone_copy(outgoing& copy, std::chrono::milliseconds delay) {
     copy.retry_queue = next_delay_step(std::max(delay, delay_queue_times().front())).time;
     copy.retry_in = std::clamp(delay, std::chrono::milliseconds{1}, copy.retry_queue);
@@ -154,7 +155,8 @@ void scheduler::fail(task& held_task, run_result result) {
     case failure_action::retry:
         end.outcome = task_outcome::retried;
         end.retry_in = policy.add_jitter(next.delay, std::hash<std::string>{}(held_task.facts.id));
-        // A task that has failed before, or asks for a later try, says little about the command.
+        // A repeated failure, or a request to try later, is weak evidence that the command is
+        // broken.
         end.points_at_command = attempt == 1 && result.exit_status != status_try_later;
         copy.to = destination::retry_queue;
         copy.retry_queue = next.delay;

@@ -54,8 +54,9 @@ void scheduler::update() {
     assert(returning_count_ + unconfirmed_.count + slots_.busy_count() <= tasks_.size());
 }
 
-/// A consumer with credit is cancelled safely only once its deliveries have stopped. So until then
-/// it gets no new credit, and no task is handed back to its queue, even if the halt has ended.
+/// A consumer with credit can be cancelled safely only once its deliveries have stopped. Returns
+/// true until then, or for at most quiet_time_max. Meanwhile the consumer gets no new credit and no
+/// task is handed back to its queue, even if the reason for the cancel is gone.
 bool scheduler::awaits_quiet() {
     const bool goes_on = quiet_due_at_ != never && consumers_.is_cancelling();
     if (!is_connected_ || (!consumers_.is_halting(room_) && !goes_on)) {
@@ -99,7 +100,8 @@ void scheduler::measure_room() {
             .batch_size = first == nullptr || may_share_run(*first) ? batch_size(queue) : 1,
             .batch_due_at = first == nullptr ? never : batch_due_at(*first),
             .needs_turn = needs_turn(queue),
-            // A copy that is on its way to the queue could cross the cancel.
+            // A suspect does not halt the queue during a hand-back, because the copy could be
+            // delivered across the cancel.
             .is_halted = drain_.is_on || queue_entry.is_paused || queue_entry.failures.is_open() ||
                          (has_suspect && !is_handing_back()),
             .is_paused = queue_entry.is_paused};

@@ -50,34 +50,38 @@ class scheduler {
     std::optional<any_action> next_action() { return actions_.pop(); }
     /// `never` if no timer is set. An early call of on_deadline() does no harm.
     time_point deadline() const { return actions_.deadline(); }
-    /// These have requests of their own. Call on_deadline() after each answer.
+    /// The driver must also execute the requests of these pools, and call on_deadline() after each
+    /// answer.
     std::span<permit_pool> permit_pools() { return shared_.pools(); }
 
     // --- commands
     /// Takes tasks from that queue from now on. Every queue is closed at first.
     void open_queue(std::size_t queue, const queue_traits& traits, time_point now);
-    /// Takes no more tasks from it. Those that the worker holds go on.
+    /// Takes no more tasks from the queue. Tasks that the worker already holds still run.
     void close_queue(std::size_t queue, time_point now);
-    /// No task of a paused queue starts, and those that wait here go back. Unlike close_queue(),
-    /// this keeps a consumer whose cancel would delete the queue.
+    /// No task of a paused queue starts, and its waiting tasks are handed back. Unlike
+    /// close_queue(), this keeps a consumer whose cancel would delete the queue.
     void set_paused(std::size_t queue, bool is_paused, time_point now);
     /// The queue may have been paused, so no task starts until set_paused().
     void await_pause_check(std::size_t queue, time_point now);
-    /// Cancels the consumers, so that one of their channels can be used otherwise; or undoes that.
+    /// While `is_lent`, only a consumer that its queue needs is kept, so that the driver can use
+    /// the channel of another.
     void lend_channel(bool is_lent, time_point now);
-    /// How many channels it needs to take tasks from all queues.
+    /// How many channels the worker needs to take tasks from all queues.
     std::size_t channel_count() const;
     /// Frees the channel of one consumer for good. Returns false if there is none to spare.
     bool spare_one_consumer(bool may_cost_slot) { return consumers_.spare_one(may_cost_slot); }
-    /// For a copy that gets no channel. The spared consumer's channel closes only with its last
-    /// task, which may be waiting for that copy. So its tasks are requeued, unless one is running.
-    /// Those that have run go on as after a lost channel, and are recognized when they come again.
+    /// Call this when no channel is left to publish a copy. The spared consumer's channel closes
+    /// only after its last task, which may be waiting for that copy. So the consumer's tasks are
+    /// requeued, unless one of them is running. Tasks that have already run continue as after a
+    /// lost channel, and are recognized when they are redelivered.
     void free_spared_channel(time_point now);
     /// From now on no task waits for its batch to fill.
     void flush_batches(time_point now);
-    /// Takes no more tasks. Those that have not started go back, unless `runs_held_tasks`.
+    /// Takes no more tasks. Tasks that have not started are handed back, unless `runs_held_tasks`.
     void drain(bool runs_held_tasks, time_point now);
-    /// Drains after a signal: nothing starts any more, and the outbox gives up on a silent broker.
+    /// Drains after a signal: no more tasks start, and the outbox soon gives up on a broker that
+    /// does not confirm.
     void stop(time_point now);
     /// Terminates all runs, and hands their tasks back.
     void abort(time_point now);
@@ -91,7 +95,7 @@ class scheduler {
     void on_unsubscribed(std::size_t consumer, time_point now);
     /// `counts` is empty if the request has failed.
     void on_polled(std::size_t queue, const std::optional<queue_counts>& counts, time_point now);
-    /// `ready`: the tasks left in the queue, if the broker has said so.
+    /// `ready` is the number of tasks left in the queue, if the broker has reported it.
     void on_fetched(const action::fetch& request, std::optional<std::uint32_t> ready,
                     time_point now);
     /// The slot's handler has taken its task; see scheduler_options::awaits_run_starts.
@@ -103,7 +107,7 @@ class scheduler {
     void on_ack_sent(delivery_number delivery, bool is_sent, bool may_be_settled, time_point now);
     void on_ack_received(delivery_number delivery, bool is_certain, time_point now);
     void on_lease_answer(std::uint64_t lease, const lease_answer& answer, time_point now);
-    /// `error`: the broker's text, unless the queue is gone.
+    /// `error` is the broker's error text, unless the queue is gone.
     void on_lease_deleted(const std::string& queue, removal result, const std::string& error,
                           time_point now);
 
@@ -123,18 +127,19 @@ class scheduler {
     const scheduler_options& options() const { return options_; }
     bool is_draining() const { return drain_.is_on; }
     bool is_aborted() const { return drain_.is_aborted; }
-    /// True if no task is here, none will come, and the broker has all that were handed back.
+    /// True if the worker holds no task, will receive none, and the broker has received all tasks
+    /// that were handed back.
     bool is_finished() const;
-    /// True if no task is here, except those that are being handed back.
+    /// True if the worker holds no task, except those that are being handed back.
     bool is_idle() const { return tasks_.size() == returning_count_; }
     bool is_handing_back() const { return returning_count_ > 0 || acks_.awaits_return(); }
-    /// True if it leaves tasks in the broker for now, or has not asked yet: a lack of tasks then
-    /// does not mean that there is no work.
+    /// True if the scheduler is leaving tasks in the broker for now, or has not polled yet. An idle
+    /// worker then does not mean that the queues are empty.
     bool expects_tasks() const;
     /// True if a slot is free, and a consumer should be bringing a task of that queue.
     bool awaits_task(std::size_t queue) const;
-    /// True if nothing runs and nothing else can start, because the tasks here wait for a confirm
-    /// or for another try at starting. That is normal for a moment.
+    /// True if nothing runs and nothing else can start, because the held tasks are waiting for a
+    /// confirm or for another try at starting. That is normal for a moment.
     bool is_stuck() const;
     bool is_paused(std::size_t queue) const { return queues_[queue].is_paused; }
     bool is_any_paused() const;
@@ -156,14 +161,14 @@ class scheduler {
     /// When the oldest run has started; `never` if nothing runs.
     time_point oldest_start() const;
     std::vector<std::string> running_ids() const;
-    /// By delivery.
     const std::map<delivery_number, task>& held_tasks() const { return tasks_; }
 
   private:
     /// How long the outbox waits for a confirm after a stop. A service manager may kill the worker
     /// after ten seconds.
     static constexpr std::chrono::seconds stop_grace{3};
-    /// Then a task that is handed back is requeued instead: a worker that exits must not wait long.
+    /// If the copy of a handed-back task is not confirmed within this time, the task is requeued
+    /// instead, because an exiting worker must not wait long.
     static constexpr std::chrono::seconds hand_back_time_max{5};
 
     struct queue_state {
@@ -195,7 +200,8 @@ class scheduler {
     void remove(task& held_task);
     void emit(const task_name& subject, task_event&& event);
     void emit(const task& subject, task_event&& event);
-    /// Returns numbers, because what is done with one task may remove another.
+    /// Returns delivery numbers rather than references, because handling one task may remove
+    /// another.
     template <class Condition>
     std::vector<delivery_number> find(Condition condition) const {
         std::vector<delivery_number> result;
@@ -294,7 +300,8 @@ class scheduler {
     leases leases_;
     ack_queue acks_;
     task_history history_;
-    /// Finished tasks that await their redelivery, until the broker is heard from again.
+    /// Finished tasks whose acknowledgement must wait for their redelivery. The next delivery or
+    /// reconnect clears the list.
     std::vector<task_name> unacknowledged_;
 
     std::map<delivery_number, task> tasks_;
@@ -304,15 +311,16 @@ class scheduler {
     drain_state drain_;
     bool is_connected_ = false;
     bool has_unlimited_timeout_ = false;
-    bool is_prefetch_divided_ = false; // so a polled queue may use only its own share
+    bool is_prefetch_divided_ = false; // if so, a polled queue may use only its own share
     bool has_connection_ended_ = false;
     std::uint64_t started_count_ = 0;
     std::uint64_t delayed_count_ = 0;
     std::size_t returning_count_ = 0;
     unconfirmed_tasks unconfirmed_;
-    delivery_number last_redelivery_ = 0; // of a task that may have crashed a worker
+    delivery_number last_redelivery_ = 0; // the latest task that may have crashed a worker
 
-    /// Tasks with one crash left. Each runs alone, so that it takes no other down with it.
+    /// A suspect is a task that is one crash away from its limit. Each runs alone, so that its next
+    /// crash interrupts no other task.
     std::set<delivery_number> suspects_;
     /// The last task was a suspect. More tend to follow, so the worker takes one task at a time.
     bool expects_suspects_ = false;

@@ -14,9 +14,10 @@
 namespace taskwire::tools::scheduling {
 
 /// The scheduler's view of the limits that it shares with other workers: a run needs a permit from
-/// each pool. It holds a permit of the first pool while it waits for the second, so a slow rate
-/// comes first. A fast rate comes last, or each start would move a permit of --shared-jobs to
-/// another worker. The two orders cannot deadlock: a slow rate leaves permits over for a fast one.
+/// each pool. The worker holds a permit of the first pool while it waits for the second, so a slow
+/// rate is acquired before --shared-jobs. A fast rate is acquired last, or each start would move a
+/// permit of --shared-jobs to another worker. Workers that use different orders cannot deadlock,
+/// because a slow rate leaves permits over for a fast one.
 /// *Lifetimes*: the action queue is borrowed. *Thread safety*: none.
 class shared_limiter {
   public:
@@ -30,7 +31,8 @@ class shared_limiter {
         });
     }
 
-    /// Asks for the permits that the room could use, and reduces it to those that are here.
+    /// Requests the permits that the room could use, and reduces the room to the permits that the
+    /// worker holds.
     void limit_room(capacity& room, const poller& source, bool is_connected, time_point now) {
         if (pools_.empty())
             return;

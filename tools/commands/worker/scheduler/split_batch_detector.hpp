@@ -9,16 +9,17 @@
 
 namespace taskwire::tools::scheduling {
 
-/// Workers that share a burst of tasks can each get a part of its last batches, and no further task
-/// would fill these parts. So if other workers have taken a full batch of the tasks that this one
-/// has counted, its partial batch is due when the burst ends. A queue's only worker receives all
-/// that it counts, and is not affected. Nor are bursts that repeat within `batch_wait`, because
-/// each fills the parts of the one before.
+/// When several workers share a burst of tasks, each can end up with a partial batch that no
+/// further task will fill. So a worker's partial batch is due at the end of the burst if other
+/// workers have taken at least a full batch of the tasks that this worker has counted. A queue's
+/// only worker receives every task that it counts, and is not affected. Nor are bursts that repeat
+/// within `batch_wait`, because each fills the partial batches of the previous one.
 /// *Thread safety*: none.
 class split_batch_detector {
   public:
-    /// A burst has ended after this long without a delivery or a change of the queue's count. So a
-    /// longer run ends it too: the counts are then old, and an extra run would be expensive.
+    /// A burst has ended after this long without a delivery or a change in the queue's count. A run
+    /// that takes longer therefore ends the burst too. That is intended: the counts are stale by
+    /// then, and an extra run would be expensive.
     static constexpr std::chrono::milliseconds quiet_time{500};
 
     explicit split_batch_detector(const scheduler_options& options)
@@ -36,7 +37,8 @@ class split_batch_detector {
         unreceived_ = saturating_sub(unreceived_, 1);
     }
 
-    /// When a partial batch is due whose first task came at `since`; `never` if it has to wait.
+    /// Returns when a partial batch is due, given that its first task came at `since`; `never` if
+    /// the batch must wait as usual.
     time_point due_at(time_point since) const {
         if (since <= flushed_at_)
             return flushed_at_;

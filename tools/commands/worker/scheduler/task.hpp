@@ -23,18 +23,18 @@ namespace taskwire::tools::scheduling {
 /// In postponing, completing and returning, the task's messages are in the outbox.
 namespace state {
 
-/// It is not due yet. A copy goes to a retry queue at `postpone_at`.
+/// The task is not due yet. A copy goes to a retry queue at `postpone_at`.
 struct delayed {
     time_point due_at = {};
     time_point postpone_at = never;
     backoff pause{std::chrono::seconds{1}, std::chrono::seconds{30}};
 };
-/// That copy is on its way.
+/// The copy of a delayed task is being published to a retry queue.
 struct postponing {
     delayed before;
     std::chrono::milliseconds retry_queue{0};
 };
-/// For a slot, or for its batch to fill.
+/// The task waits for a slot, or for its batch to fill.
 struct waiting {
     time_point since = {};
 };
@@ -46,27 +46,29 @@ struct restarting {
     std::size_t slot = 0;
     time_point at = {};
 };
-/// A stop signal has ended the run. Unless the worker receives one, too, the task fails `at`.
+/// A stop signal has ended the run. The task fails at the time `at`, unless the worker also
+/// receives a stop signal by then.
 struct signalled {
     std::size_t slot = 0;
     time_point at = {};
     run_result result = {};
 };
-/// The attempt has a result. Its messages go out in this order, each kind once those before it are
-/// confirmed: a copy if it has failed, the tasks for the next queue, the reply.
+/// The attempt has a result. The task's messages are published in this order: a copy if the task
+/// has failed, the tasks for the next queue, the reply. Each kind waits until the previous kind is
+/// confirmed.
 struct completing {
     std::optional<std::size_t> slot = {}; // see scheduler::may_leave_slot
     task_end end = {};
     run_result result = {};
     bool has_copy = false;
     bool sends_results = false;    // the copy is confirmed, or there is none
-    std::size_t chained_count = 0; // of run_output::next_tasks that have gone out
+    std::size_t chained_count = 0; // how many of run_output::next_tasks are published
     bool has_replied = false;
     std::size_t bytes = 0;        // the memory that its results take
     time_point stalls_at = never; // see scheduler::stall
     bool is_stalled = false;
 };
-/// It is being handed back to its queue.
+/// The task is being handed back to its queue.
 struct returning {};
 
 } // namespace state
@@ -100,14 +102,14 @@ struct claim {
     delivery_number delivery = 0;
     origin from = {};
     time_point renew_at = never; // shortly before the broker takes the task back
-    bool is_overdue = false;     // that time has passed, and there is no lease
+    bool is_overdue = false;     // renew_at has passed, and there is no lease
     bool is_extendable = false;  // see task_facts::extends_timeout
 };
 
 /// How many runs of a task were interrupted.
 struct crash_count {
     std::uint64_t count = 0;
-    bool must_be_noted = false; // in a copy of the task, which runs instead
+    bool must_be_noted = false; // the count must go into a copy, which runs instead
     bool is_local = false;      // only this worker knows the count; see task_history
 };
 
@@ -121,7 +123,7 @@ struct task {
     std::optional<scheduling::claim> claim = {};
     std::uint64_t lease = 0; // 0: none
     crash_count crashes = {};
-    bool is_counted = false; // towards --max-tasks: it has had a slot
+    bool is_counted = false; // it has had a slot, and counts towards --max-tasks
     bool is_queue_deleted = false;
     std::optional<time_point> started_at = {};
     std::optional<task_outcome> abandoned_as = {}; // its outcome, whatever the run reports
@@ -143,7 +145,7 @@ struct task {
     }
     bool is_in_progress() const { return slot() || is<state::completing>(); }
     bool may_have_crashed() const { return facts.marks.is_redelivered || crashes.count > 0; }
-    /// It has started, so it stays in this worker even if its claim is lost.
+    /// True if the task has started, and therefore stays in this worker even if its claim is lost.
     bool is_active() const { return is_counted && !is<state::returning>(); }
     bool is_held_by_broker() const { return claim || lease != 0; }
     std::optional<std::chrono::milliseconds> ran_for(time_point now) const {
@@ -176,7 +178,7 @@ struct timer {
     time_point at = never;
 };
 
-/// The timer of a task that expires first. The outbox and the leases have their own.
+/// Returns the task's earliest timer. The outbox and the leases have their own timers.
 timer next_timer(const task& held_task);
 
 } // namespace taskwire::tools::scheduling

@@ -64,14 +64,16 @@ void task_history::record_crashes(task_identity task, std::uint64_t count) {
 crash_count task_history::count_crashes(const task_facts& delivered) {
     const lost_run_count judged =
         evidence_[delivered.identity.queue].judge(delivered.marks, crash_limit_);
-    // A duplicate that has no crash left must leave the record to the task that has run.
+    // A duplicate that has already reached the crash limit must not use up the record, which
+    // belongs to the task that has run.
     const auto found = delivered.is_again && delivered.marks.noted < crash_limit_
                            ? std::ranges::find(crashes_, delivered.identity, &crash_record::task)
                            : crashes_.end();
     if (found != crashes_.end()) {
         const std::uint64_t recorded = found->count;
         crashes_.erase(found);
-        if (recorded > delivered.marks.noted) // else it is a copy, which may have crashed since
+        // Otherwise the delivery is a copy that carries the count, and may have crashed since.
+        if (recorded > delivered.marks.noted)
             return {.count = recorded, .is_local = true};
     }
     return {judged.count, judged.must_be_noted};

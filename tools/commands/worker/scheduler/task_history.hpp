@@ -24,7 +24,8 @@ class task_history {
     // AMQP has no reply to an acknowledgement; only later traffic proves that it has arrived. If
     // its channel is lost before that, the task is added to finished().
     void on_ack_sent(const origin& source, task_identity task, time_point now);
-    /// A delivery uses the credit of an acknowledgement. The consumer has `credit` left.
+    /// A delivery proves that the acknowledgement which freed its credit has arrived. `credit` is
+    /// what the consumer has left.
     void on_delivery(const origin& source, std::size_t credit);
     /// The broker has answered a poll or a fetch.
     void on_answer(std::size_t queue, time_point asked_at);
@@ -32,12 +33,14 @@ class task_history {
     void on_disconnected(time_point now);
     finished_tasks& finished() { return finished_; }
 
-    /// Keeps a count that neither the task nor its queue has. Classic queues do not count a
-    /// consumer timeout, nor does RabbitMQ 4.3, so such a task would otherwise run for ever.
+    /// Records a crash count that neither the task's headers nor its queue holds. Classic queues do
+    /// not count a consumer timeout, nor does RabbitMQ 4.3, so a task that always times out would
+    /// otherwise be redelivered for ever.
     void record_crashes(task_identity task, std::uint64_t count);
     /// Call it for each delivery that is to run. A recorded count is used once.
     crash_count count_crashes(const task_facts& delivered);
-    /// The same by the delivery alone, for a task that is not due yet.
+    /// Counts from the delivery alone, without using up a record. This is for a task that is not
+    /// due yet.
     std::uint64_t count_crashes(std::size_t queue, const crash_marks& marks) {
         return evidence_[queue].judge(marks, crash_limit_).count;
     }

@@ -25,7 +25,7 @@ using delivery_number = std::uint64_t;
 struct origin {
     std::size_t queue = 0;
     std::optional<std::size_t> consumer = {}; // empty if the task was fetched
-    std::uint64_t fetch_channel = 0;          // tells the channels of fetched tasks apart
+    std::uint64_t fetch_channel = 0;          // identifies the channel of a fetched task
     bool is_probe = false;                    // see action::fetch
 
     friend bool operator==(const origin&, const origin&) = default;

@@ -4,7 +4,7 @@ namespace taskwire::tools::scheduling {
 
 namespace {
 
-/// Lets a worker with two queues find them empty, beside another worker's consumers.
+/// Answers the worker's polls: each queue is empty, and has a consumer of another worker.
 fixture& poll_empty_queues(fixture& worker) {
     for (const action::poll& each : worker.all<action::poll>())
         worker.tasks.on_polled(each.queue, queue_counts{.consumers = 1}, worker.now);

@@ -8,7 +8,7 @@ TEST_SUITE("lost deliveries") {
     using namespace std::chrono_literals;
     constexpr time_point loss_time{1h};
 
-    /// Of a worker that held the task "a", and has reconnected after a minute.
+    /// Returns the state of a worker that held the task "a", and has reconnected after a minute.
     lost_deliveries after_a_loss() {
         lost_deliveries deliveries;
         deliveries.on_delivery({.id = "a"}, loss_time);

@@ -15,7 +15,7 @@ run_result printing(std::size_t task_count) {
                 run_output{"text", std::vector<std::string_view>(task_count)})};
 }
 
-/// Three times, with the outbox's pauses between them.
+/// Refuses the task's message three times, with the outbox's backoff between the tries.
 void refuse_thrice(fixture& worker, delivery_number task) {
     worker.publish(task, publish_result::refused).after(1s);
     worker.publish(task, publish_result::refused).after(2s);

@@ -131,7 +131,7 @@ inline scheduler_options with_slots(std::size_t count, std::size_t batch_size = 
             .batch_wait = 1s};
 }
 
-/// Its one consumer brings whole batches.
+/// The one consumer of such a queue brings whole batches, so a test needs no polls or fetches.
 inline constexpr queue_traits single_active{.has_single_active_consumer = true};
 
 } // namespace taskwire::tools::scheduling

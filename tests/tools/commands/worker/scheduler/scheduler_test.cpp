@@ -42,7 +42,7 @@ TEST_SUITE("scheduler") {
         CHECK_FALSE(worker.tasks.is_stuck()); // a slot is free
         SUBCASE("the other command cannot be started") {
             const auto second = worker.deliver("b", 1);
-            CHECK_FALSE(worker.tasks.is_stuck()); // it runs
+            CHECK_FALSE(worker.tasks.is_stuck()); // the second task is running
             worker.end(second, run_status::start_again);
         }
         SUBCASE("a delayed task fills the other consumer") {
@@ -67,7 +67,7 @@ TEST_SUITE("scheduler") {
         const auto task = worker.deliver("a");
         worker.end(task, run_status::failed).publish(task, publish_result::failed);
         worker.tasks.stop(worker.now);
-        CHECK(worker.after(0s).message().to == destination::retry_queue); // once more
+        CHECK(worker.after(0s).message().to == destination::retry_queue); // one more try
         worker.publish(task, publish_result::failed).after(3s);
         CHECK(worker.message().to == destination::work_queue);
         CHECK(worker.publish(task, publish_result::failed).one<action::settle>().requeues);
@@ -379,7 +379,7 @@ TEST_SUITE("scheduler") {
         CHECK(worker.one<action::cancel>().consumer == 2);
         CHECK(worker.one<action::cancel>().awaits_quiet);
         CHECK(worker.end(other).one<action::cancel>().consumer == 0);
-        CHECK(worker.unsubscribe(0).has_no<action::run>()); // another may be on its way
+        CHECK(worker.unsubscribe(0).has_no<action::run>()); // another task may be on its way
         CHECK(worker.unsubscribe(2).one<action::run>().task == suspect);
     }
 }
