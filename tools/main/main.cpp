@@ -13,7 +13,7 @@ namespace {
 
 constexpr int link_count_max = 40; // as in Linux
 
-/// Also for a name with a suffix, such as taskwire-worker.old.
+/// The name may have a suffix, such as taskwire-worker.old.
 const subcommand* subcommand_named_by(const std::filesystem::path& program) {
     for (const subcommand& each : subcommands())
         if (each.link != nullptr && program.filename().string().starts_with(each.link))

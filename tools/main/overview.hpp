@@ -9,7 +9,7 @@ namespace taskwire::tools::overview {
 /// Lists the subcommands, answers `help` and --version, and refuses anything else.
 int run(const invocation& call);
 
-/// Its own options and texts, for the manual.
+/// The options and texts of `taskwire` itself, for the manual.
 command_table manual_table();
 
 } // namespace taskwire::tools::overview

@@ -12,13 +12,13 @@ struct subcommand {
     std::string_view name;
     entry_point run;
     command_table (*table)();
-    /// The program's name under which it runs this subcommand at once; null if there is none.
+    /// The program runs this subcommand if it is started under this name; null if there is none.
     const char* link = nullptr;
     /// It is also a subcommand of the worker: `taskwire-worker failed`.
     bool follows_worker = false;
 };
 
-/// In the order of the help.
+/// All subcommands, in the order in which the help lists them.
 std::span<const subcommand> subcommands();
 
 /// Null if there is none.

@@ -10,8 +10,9 @@ void* refuse_dlopen(const char* /*path*/, int /*flags*/) {
 namespace {
 
 /// OpenSSL stops applying openssl.cnf at a provider or engine that fails to load, and would skip
-/// the TLS settings after it. It passes a section to the first module of that name, and registers
-/// its own when it first reads the file, so these empty ones take precedence.
+/// the TLS settings after it. OpenSSL passes a section to the first module of that name, and
+/// registers its own modules only when it first reads the file. So these empty modules take
+/// precedence.
 /// Source: OpenSSL 3, crypto/conf/conf_mod.c.
 [[gnu::constructor]] void ignore_providers_and_engines() {
     CONF_module_add("providers", nullptr, nullptr);

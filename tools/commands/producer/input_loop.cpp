@@ -22,7 +22,7 @@ namespace taskwire::tools::producer {
 namespace {
 
 constexpr std::size_t chunk_size = std::size_t{64} * 1024;
-constexpr std::chrono::milliseconds input_pause{1000}; // ends the sample of a CSV file
+constexpr std::chrono::milliseconds input_pause{1000}; // a pause this long ends the CSV sample
 
 /// Blocks until stdin has input, or has paused.
 bool does_stdin_pause() {
@@ -30,7 +30,7 @@ bool does_stdin_pause() {
     return ::poll(&input, 1, static_cast<int>(input_pause.count())) == 0;
 }
 
-/// 0 if there is none.
+/// The number of the batch's last unparsed line; 0 if there is none.
 std::uint64_t last_unparsed_line(const record_batch& batch) {
     csv_scanner lines({std::nullopt, csv_quoting::off}, batch.unparsed_line);
     std::string_view rest = batch.unparsed;
@@ -160,8 +160,8 @@ void input_loop::report_held_lines(const record_batch& batch) {
                              : "--header-line N, and --separator if there are several columns"));
 }
 
-/// Continuing from a line skips the rows above it, and replaces the --rejects file. The remedy must
-/// lose no row by that.
+/// Continuing from a line skips the rows above it, and replaces the --rejects file. So the remedy
+/// is chosen such that following it loses no row.
 std::string input_loop::choose_remedy(const input_fault& fault) const {
     if (fault.resume_options.empty())
         return fault.remedy;

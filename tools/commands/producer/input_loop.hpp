@@ -33,7 +33,7 @@ struct input_task {
     new_task content = {};
     std::optional<bad_record> refusal = {};
     const record* source = nullptr;      // if it comes from stdin
-    std::string* movable_body = nullptr; // if it does not: the storage of `content.body`
+    std::string* movable_body = nullptr; // otherwise, the storage of `content.body`
 };
 
 /// What an input_loop feeds: the producer, or a dry run. Only `take` is required.
@@ -46,11 +46,11 @@ struct task_sink {
     std::function<bool(const input_task&)> has_room = {};
     std::function<asio::awaitable<void>(const input_task&)> await_room = {};
 
-    /// Before and after the tasks from one read of stdin.
+    /// These are called before and after the tasks from one read of stdin.
     std::function<void(const record_batch&)> start_batch = {};
     std::function<void()> end_batch = {};
 
-    /// It still takes the tasks that have been read when the loop is stopped.
+    /// If true, the sink also gets the tasks that were already read when the loop was stopped.
     bool keeps_unsent = false;
     /// True if the input comes from the --rejects file, whose line numbers will change.
     std::function<bool()> rewrites_input = {};
@@ -78,7 +78,7 @@ class input_loop {
     bool reads_pipe() const { return stdin_.has_value(); }
     /// The last line that the sink has got whole. Each BODY or file counts as a line.
     std::uint64_t last_line() const { return last_line_; }
-    /// The same, including the lines that it has got unparsed.
+    /// Like last_line(), but includes the lines that the sink has got unparsed.
     std::uint64_t last_kept_line() const { return std::max(last_line_, last_unparsed_line_); }
 
   private:
@@ -104,7 +104,7 @@ class input_loop {
     std::optional<status_flags_guard> stdin_flags_;
     std::optional<asio::posix::stream_descriptor> stdin_;
     state state_ = state::reading;
-    bool is_stdin_read_ = false; // to its end
+    bool is_stdin_read_ = false; // stdin has been read to its end
     std::uint64_t last_line_ = 0;
     std::uint64_t last_unparsed_line_ = 0;
     bool has_reported_held_lines_ = false;

@@ -42,7 +42,7 @@ std::string parse_columns(const std::string& text, std::vector<std::string>& out
     return {};
 }
 
-/// As in browsers, latin1 means its superset.
+/// As in browsers, latin1 means its superset windows-1252.
 std::string parse_encoding(std::string text, text_encoding& out) {
     std::erase(text, '-');
     for (char& each : text)

@@ -28,7 +28,7 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
         has_seen_other_consumer_ = true;
     const bool have_failed = count_new_failures(queue) >= explained_count_ + awaited;
     for (worker_report& each : queue.workers)
-        each.done = 0; // they are tasks of other producers, or else a reply is on its way
+        each.done = 0; // a finished task is another producer's, or its reply is on the way
     completion_.add({queue});
     if (!completion_.is_empty()) {
         reset();
@@ -40,7 +40,7 @@ loss_detector::verdict loss_detector::add(stats::queue_status queue, std::uint64
     const bool is_over = is_deleted || have_failed || are_unanswered ||
                          (!may_be_leased && grace_end_ && now >= *grace_end_);
     if (is_over && std::exchange(is_in_grace_, false))
-        completion_.reset(); // those samples were light
+        completion_.reset(); // the samples of the grace time had only light rigor
     if (!completion_.is_done())
         return {kind::checking};
     if (is_deleted)

@@ -13,10 +13,11 @@ namespace taskwire::tools::producer {
 
 /// Decides from samples of a queue when the tasks that --wait awaits can give no result any more.
 ///
-/// They are missing when the queue's work is done, by the rule of `taskwire wait`. They may still
-/// be in a place that the producer cannot see. So they are lost only if the queue was deleted, if
-/// the failed queue has grown by their number, if workers without --reply have received as many
-/// tasks of this producer, or if the queue stays empty for the grace time. *Thread safety*: none.
+/// The tasks are missing when the queue's work is done, by the rule of `taskwire wait`. They may
+/// still be in a place that the producer cannot see. So they count as lost only if the queue was
+/// deleted, if the failed queue has grown by their number, if workers without --reply have received
+/// as many tasks of this producer, or if the queue stays empty for the grace time.
+/// *Thread safety*: none.
 class loss_detector {
   public:
     using time_point = std::chrono::steady_clock::time_point;
@@ -35,16 +36,17 @@ class loss_detector {
 
     explicit loss_detector(std::chrono::milliseconds grace) : grace_(grace) {}
 
-    /// The length of a failed queue before the first task. Otherwise its first sample counts.
+    /// Sets the length that a failed queue had before the first task. Without this call, its length
+    /// in the first sample is the baseline.
     void set_baseline(const std::string& queue, std::uint64_t length) { baseline_[queue] = length; }
     /// What has kept replies to the awaited tasks from their queue; "" if nothing is known.
     void set_reply_outage(std::string description) { reply_outage_ = std::move(description); }
-    /// `queue` is without the running tasks of other producers.
+    /// `queue` must not include the running tasks of other producers.
     verdict add(stats::queue_status queue, std::uint64_t awaited, time_point now);
     /// Call it for each answer to a roll call, before add().
     void count_unanswered(const worker_report& worker, const std::string& reply_queue);
     void on_failed_result() { ++explained_count_; }
-    /// Earlier samples prove nothing any more.
+    /// Discards the earlier samples, and restarts the grace time.
     void reset();
     stats::rigor next_rigor() const;
 
@@ -56,9 +58,9 @@ class loss_detector {
     std::optional<time_point> grace_end_;
     bool is_in_grace_ = false;
     stats::queue_lengths baseline_;
-    std::uint64_t explained_count_ = 0;             // of failed tasks that are not awaited any more
+    std::uint64_t explained_count_ = 0;             // failed tasks that are no longer awaited
     std::map<std::string, std::uint64_t> reported_; // unanswered tasks, by worker and reply queue
-    std::uint64_t unanswered_count_ = 0;            // of those that are still awaited
+    std::uint64_t unanswered_count_ = 0;            // unanswered tasks that are still awaited
     std::string reply_outage_;
     bool has_seen_other_consumer_ = false;
 };

@@ -11,7 +11,8 @@ namespace taskwire::tools::producer {
 
 namespace {
 
-constexpr std::size_t congestion_size = std::size_t{1} << 20U; // of output: then reading pauses
+/// Reading pauses while this many bytes of output are pending.
+constexpr std::size_t congestion_size = std::size_t{1} << 20U;
 
 } // namespace
 
@@ -87,7 +88,7 @@ asio::awaitable<void> producer::take_piece(const record& piece) {
     while (awaits_confirms() || awaits_results() ||
            (rejects_.pending() >= congestion_size && !input_.is_stopped()))
         co_await changed_.wait();
-    if (results_) { // what it has stopped waiting for comes first
+    if (results_) { // tasks that are no longer awaited must be written first
         ledger_.abandon_outcomes();
         ledger_.abandon_results();
     }

@@ -18,8 +18,8 @@
 namespace taskwire::tools::producer {
 
 /// Receives the replies of --wait. It has a connection of its own, because a broker
-/// with an alarm reads no acknowledgements from one that publishes. If that is refused, it
-/// shares that of the publisher, and closes it in the end.
+/// with an alarm reads no acknowledgements from one that publishes. If the broker refuses that
+/// connection, it shares the publisher's connection, and closes it at the end.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class reply_consumer {
@@ -50,17 +50,18 @@ class reply_consumer {
     const std::set<std::string>& names() const { return names_; }
     /// False also while the node of a reply queue is down.
     bool is_connected() const { return watch_.is_connected() && queues_->is_complete(); }
-    /// Says so if the reply queue of an awaited task is or was out of reach. Otherwise it is "".
+    /// Describes the outage if the reply queue of an awaited task is or was unavailable; otherwise
+    /// returns "".
     std::string describe_outage() const;
 
-    /// Returns what stands in the way, if anything does.
+    /// Connects, and declares the first reply queue. Returns the error if that fails.
     asio::awaitable<std::optional<advice>> open();
     bool shares_connection() const { return pool_.is_sharing(purpose::replies); }
-    /// The publisher must pass these on if it shares its connection.
+    /// The publisher must forward its connection's events if it shares its connection.
     void on_event(const any_client_event& event);
-    /// Until now the publisher's connection has reported them.
+    /// Starts to report outages. Before this call, the publisher's connection reports them.
     void report_outages() { watch_.set_quiet(false); }
-    /// For questions to the broker, once it is open.
+    /// The connection, for requests to the broker. It is valid after open().
     const client& connection() const { return client_; }
     /// True if all replies that the broker has accepted so far have arrived.
     asio::awaitable<bool> is_drained();
@@ -87,9 +88,9 @@ class reply_consumer {
     std::set<std::string> names_;
     wake_up changed_;
     std::map<std::string, time_point> unavailable_since_; // by queue
-    std::string unavailable_answer_; // the broker's last one, which may name the node
+    std::string unavailable_answer_; // the broker's last error, which may name the node
     std::uint64_t latest_task_ = 0;
-    std::uint64_t last_task_before_loss_ = 0; // of the connection
+    std::uint64_t last_task_before_loss_ = 0; // when the connection was last lost
     std::optional<advice> obstacle_;
     bool is_open_ = false;
 };

@@ -97,7 +97,8 @@ void result_collector::on_outcome(task_outcome outcome) {
         silence_.on_confirmed();
 }
 
-/// The run goes on, with the remaining input and the results that have waited for these tasks.
+/// Reports the awaited tasks as missing or lost. After a loss, the run goes on with the remaining
+/// input, and prints the results that were held back behind these tasks.
 void result_collector::on_missing(const std::string& likely_cause, bool is_lost) {
     std::vector<std::string> labels;
     ledger_.any_awaited([&](const tracked_task& task) {
@@ -106,7 +107,8 @@ void result_collector::on_missing(const std::string& likely_cause, bool is_lost)
     });
     if (ledger_.awaited_count() > labels.size())
         labels.push_back(fmt::format("and {} more", ledger_.awaited_count() - labels.size()));
-    if (!is_lost) // not again after each result of a batch that was moved
+    // The warning is not repeated after each result of a batch of tasks that was moved.
+    if (!is_lost)
         return log_.warning_once(
             fmt::format("missing {}", lost_count_),
             fmt::format("missing from '{}': {}; {}; waiting another {} (--wait-grace)",

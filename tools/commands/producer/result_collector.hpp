@@ -27,7 +27,8 @@ class result_collector {
     struct handlers {
         /// is_waiting(), the reply queue or the ledger's is_settled() may have changed.
         std::function<void()> on_change;
-        /// It waits for no more replies, and has said why: further tasks must not be published.
+        /// The collector has stopped waiting for replies, and has reported why. Further tasks must
+        /// not be published.
         std::function<void()> on_given_up;
     };
 
@@ -37,7 +38,7 @@ class result_collector {
     reply_consumer& replies() { return replies_; }
     const reply_consumer& replies() const { return replies_; }
 
-    /// Call it when the replies are open, before the first task.
+    /// Call it after replies().open(), before the first task.
     asio::awaitable<void> prepare() { return silence_.read_baseline(); }
     /// Starts --wait-timeout.
     void start();
@@ -50,7 +51,7 @@ class result_collector {
     std::chrono::steady_clock::time_point last_read_at() const { return last_read_at_; }
     /// Lets the event loop end.
     void stop();
-    /// After the event loop. Reports the missing results.
+    /// Reports the missing results. Call it after the event loop has ended.
     result_counts finish();
 
     /// `total`: the tasks in the input, if that is known.
@@ -60,7 +61,7 @@ class result_collector {
     using clock = std::chrono::steady_clock;
     struct unread_result {
         std::uint64_t number = 0;
-        std::uint64_t end = 0; // in stdout
+        std::uint64_t end = 0; // the offset in stdout at which the result ends
         bool has_failed = false;
     };
 
@@ -82,9 +83,9 @@ class result_collector {
     silence_watch silence_;
     rate_meter rate_;
     clock::time_point last_read_at_;
-    result_counts counts_; // of replies
+    result_counts counts_; // results that have arrived
     result_counts printed_;
-    std::uint64_t shown_count_ = 0; // of results, when progress was shown last
+    std::uint64_t shown_count_ = 0; // the number of results when progress was last shown
     std::uint64_t lost_count_ = 0;
     bool is_waiting_ = true;
 };

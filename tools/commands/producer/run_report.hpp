@@ -26,7 +26,7 @@ class run_report {
     void on_started(std::optional<std::uint64_t> total);
     /// No more confirms are awaited.
     void on_published() { published_at_ = clock::now(); }
-    /// The broker may have a task twice.
+    /// A task was published again, so the broker may have a duplicate.
     void on_repeated() { ++repeated_count_; }
 
     // Errors of single tasks. Without -v, only the first ten are printed.

@@ -20,9 +20,9 @@ constexpr std::chrono::seconds later_silence_max{10};
 constexpr std::chrono::seconds check_interval_max{10};
 constexpr std::chrono::seconds blocked_check_interval{60};
 constexpr std::chrono::seconds unexplained_silence_max{60};
-constexpr std::uint64_t heartbeat_bytes_max = 64; // in a second
+constexpr std::uint64_t heartbeat_bytes_max = 64; // per second; a link with no more traffic is idle
 
-/// Until tasks that are published now can start.
+/// The time until tasks that are published now can start.
 std::chrono::milliseconds delay_of(const producer_options& options) {
     const std::chrono::milliseconds none{0};
     if (!options.begin_at)
@@ -148,7 +148,7 @@ asio::awaitable<void> silence_watch::check() {
 
     const clock::duration silence = clock::now() - silent_since_;
     next_check_ = clock::now() + std::min<clock::duration>(silence / 4, check_interval_max);
-    if (was_blocked) // the broker keeps that connection until a heartbeat fails
+    if (was_blocked) // the broker keeps a blocked connection until a heartbeat fails
         next_check_ = clock::now() + blocked_check_interval;
     if (found.state == verdict::kind::missing)
         on_missing_(found.reason, false);

@@ -13,8 +13,9 @@
 
 namespace taskwire::tools::producer {
 
-/// Samples the work queue for a loss_detector while --wait gets no replies, and sends nothing while
-/// it does. A roll call publishes, which an alarm would block, so it has a short-lived connection.
+/// Samples the work queue for a loss_detector while --wait gets no replies. It sends nothing while
+/// replies arrive. A roll call publishes, which an alarm would block, so roll calls use a separate,
+/// short-lived connection.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class silence_watch {
@@ -52,7 +53,7 @@ class silence_watch {
     stats::status_reader reader_;
     loss_detector detector_{options_.wait_grace};
     wake_up stopped_;
-    clock::time_point silent_since_; // the last reply, or when there was none to wait for
+    clock::time_point silent_since_; // the last reply, or the start of the current wait
     clock::time_point next_check_;
     std::uint64_t event_count_ = 0; // confirms and replies: each outdates a sample in progress
     stats::count consumers_;        // at the last roll call of this silence

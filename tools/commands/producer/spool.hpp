@@ -24,7 +24,7 @@ class spool {
     position append(std::initializer_list<std::string_view> parts);
     /// *Errors*: throws std::system_error.
     std::vector<std::string> read(position offset) const;
-    /// Entries before this one are not read any more.
+    /// Frees the entries before `first_needed`, which must not be read any more.
     void release(position first_needed);
 
     position end() const { return memory_at_ + memory_.size(); }
@@ -36,9 +36,9 @@ class spool {
 
     std::size_t memory_max_;
     std::string memory_;
-    position memory_at_ = 0; // all before it is in the file, at the same offset
+    position memory_at_ = 0; // earlier entries are in the file, at their position
     position released_ = 0;
-    position freed_ = 0; // the file takes no space before it
+    position freed_ = 0; // the file's disk space before this position has been freed
     unique_fd file_;
     std::error_code fault_;
 };

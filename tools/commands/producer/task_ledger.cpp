@@ -65,7 +65,7 @@ void task_ledger::on_outcome(std::uint64_t number, task_outcome outcome) {
     count(sent.task, outcome);
     const bool is_confirmed = outcome == task_outcome::confirmed;
     if (is_confirmed)
-        sent.task.rejected = {}; // it may wait long for earlier tasks
+        sent.task.rejected = {}; // frees memory while earlier tasks are outstanding
     // A reply can overtake the confirm of its task.
     entry* const found = find(number, stage::awaited);
     if (found != nullptr && (!is_confirmed || order_ == result_order::none)) {
@@ -169,7 +169,8 @@ void task_ledger::mark_missing(stage state) {
     settle();
 }
 
-/// A result is stored after its task, so all before the first unsettled task can go.
+/// A result is stored after its task, so the spool can release everything before the first
+/// unsettled task.
 void task_ledger::settle() {
     while (!entries_.empty() && entries_.front().state != stage::awaited &&
            entries_.front().state != stage::arrived) {

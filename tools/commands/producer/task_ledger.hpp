@@ -54,7 +54,7 @@ class task_ledger {
     /// Returns false if no reply is awaited for that number: the first one wins.
     bool on_reply(std::uint64_t number, std::string_view headers, std::string_view output);
 
-    /// on_printed() must follow, once the reader has it.
+    /// Returns the next result to print. Call on_printed() once the reader of stdout has taken it.
     std::optional<result> next_result();
     /// Returns false if the result has been abandoned meanwhile.
     bool on_printed(std::uint64_t number);
@@ -64,7 +64,7 @@ class task_ledger {
     /// Settles all tasks. A result that has not been printed counts as missing.
     void abandon_results();
 
-    /// The task must await its result, or the printing of it.
+    /// Reads a task from the spool. Its result must be awaited, or not yet printed.
     tracked_task task(std::uint64_t number) const;
     /// Tests the tasks that await a reply, in input order, until one matches.
     bool any_awaited(const std::function<bool(const tracked_task&)>& matches) const;
@@ -99,13 +99,13 @@ class task_ledger {
     sink on_settled_;
     spool spool_;
     std::deque<entry> entries_;
-    std::uint64_t first_number_ = 1; // of entries_
+    std::uint64_t first_number_ = 1; // the task number of entries_.front()
     std::deque<sent_task> window_;   // from the first outstanding task on
     std::uint64_t outstanding_ = 0;
     std::uint64_t outstanding_bytes_ = 0;
     task_counts counts_;
-    std::uint64_t next_in_order_ = 1;    // to print, with --keep-order
-    std::deque<std::uint64_t> arrivals_; // to print, without it
+    std::uint64_t next_in_order_ = 1;    // the next task to print, with --keep-order
+    std::deque<std::uint64_t> arrivals_; // the tasks to print, without --keep-order
     std::uint64_t awaited_count_ = 0;
     std::uint64_t missing_count_ = 0;
     std::optional<tracked_task> first_missing_;

@@ -12,7 +12,7 @@ class log_record {
   public:
     log_record(std::string_view level, std::string_view event);
 
-    /// Leaves out what is empty.
+    /// Adds a field, unless `value` is empty.
     log_record& text(const char* name, std::string_view value) {
         if (!value.empty())
             fields_[name] = value;
@@ -23,7 +23,7 @@ class log_record {
             fields_[name] = value;
         return *this;
     }
-    /// In ASCII: nothing in it can drive a terminal.
+    /// The line is pure ASCII, so it cannot contain control sequences for a terminal.
     std::string line() const {
         return fields_.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace) + "\n";
     }

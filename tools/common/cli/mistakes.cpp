@@ -36,7 +36,8 @@ std::string_view name_in(std::string_view argument) {
     return argument.substr(0, argument.find('='));
 }
 
-/// `-mails`, but `-p…` of what may be a password: only what is like an option's name is shown.
+/// The argument as an error may show it. Only what looks like an option's name is shown, such as
+/// `-mails`. Anything else may be a password, and is cut to `-p…`.
 std::string shown(std::string_view argument) {
     const std::string_view name = name_in(argument);
     const std::string_view letters = without_dashes(name);
@@ -74,7 +75,8 @@ bool is_long_option(const command_table& table, std::string_view name) {
     }
     if (table.operands.empty() || argument.starts_with("--"))
         throw usage_error(problem);
-    // It gets no corrected command line, because it is more often an option of another program.
+    // No corrected command line is suggested, because the argument is more often an option of
+    // another program.
     throw usage_error(
         fmt::format("{}; put -- before {} that starts with '-'", problem, table.operands));
 }
@@ -106,7 +108,7 @@ void check_value(const command_table& table, const argument_list& arguments,
         throw usage_error(fmt::format("{} {}", option_name, fault));
 }
 
-/// The whole argument: of `-qx`, CLI11 takes -q and leaves `-x`.
+/// Finds the argument that `unclaimed` is the rest of. From `-qx`, CLI11 takes -q and leaves `-x`.
 std::string origin_of(const std::string& unclaimed, const argument_list& arguments) {
     if (std::ranges::count(arguments, unclaimed) > 0)
         return unclaimed;

@@ -17,7 +17,7 @@ struct parsed_arguments {
     std::vector<given_value> values;
     /// The operands and unknown options before `--`, and before a command's own arguments.
     std::vector<std::string> unclaimed;
-    std::vector<std::string> literals; // all others that are no option or value
+    std::vector<std::string> literals; // all other arguments that are neither option nor value
 };
 
 /// Refuses what CLI11 accepts but nobody means: it reads `-delay` as `-d elay`, an option as the

@@ -14,8 +14,8 @@ namespace taskwire::tools {
 
 namespace {
 
-/// True if what stands behind a value may belong to it. Comments mostly have a blank after their
-/// `#`.
+/// True if the comment after a value may be meant as part of the value. Real comments mostly have a
+/// blank after their `#`.
 bool may_belong_to_value(std::string_view comment, const option& known_option) {
     return comment.size() > 1 &&
            (is_free_text(known_option) || (comment[1] != ' ' && comment[1] != '\t'));

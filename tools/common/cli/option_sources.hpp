@@ -9,14 +9,14 @@
 /// The sources of options besides the arguments.
 namespace taskwire::tools {
 
-/// One value and its place, which an error about it names.
+/// A value, and the variable or line that it comes from, for error messages.
 struct sourced_value {
     std::string value;
     std::string place;
     bool is_for_all_tools = true; // false in a section of the file
 };
 
-/// By long name, without its dashes.
+/// The keys are the options' long names, without dashes.
 using option_values = std::map<std::string, std::vector<sourced_value>, std::less<>>;
 
 /// The variables TASKWIRE_<OPTION>.

@@ -20,8 +20,8 @@ struct selection_options {
     std::string body_pattern = {};
 };
 
-/// Inserts them as the table's first group. Only the command line sets them, because `header` and
-/// `reply-to` are also settings of producers.
+/// Inserts the selection options as the table's first group. Only the command line sets them,
+/// because `header` and `reply-to` are also settings of producers.
 void add_selection_options(command_table& table, selection_options& out);
 
 /// Reads the file of ids, if there is one. *Errors*: throws usage_error.
@@ -44,8 +44,8 @@ class task_search {
     std::uint64_t found_count() const { return found_count_; }
     std::vector<std::string> missing_ids() const;
 
-    /// Reports the ids that were not found, or that nothing matches. Returns false in the first
-    /// case.
+    /// Reports the ids that were not found, or that nothing matches. Returns false if an id was not
+    /// found.
     bool report(reporter& log, std::string_view tasks) const;
 
   private:

@@ -62,7 +62,8 @@ void full_screen::close() {
     leave();
 }
 
-/// Each line is erased before it is written: afterwards, that would take the last column along.
+/// Each line is erased before it is written: erasing afterwards would also clear the last column of
+/// a full line.
 void full_screen::redraw() const {
     if (!is_entered_)
         return;

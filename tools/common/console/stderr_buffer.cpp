@@ -16,7 +16,7 @@ constexpr std::size_t low_water = stderr_buffer::high_water / 2;
 
 /// The default of /proc/sys/fs/pipe-max-size.
 constexpr int pipe_size_max = 1 << 20;
-/// What surely fits into such a pipe: whole lines may fill its pages only by half.
+/// The bytes that surely fit into a pipe of that size. Whole lines may leave its pages half empty.
 constexpr std::size_t pipe_rest_max = std::size_t{448} * 1024;
 
 std::uint64_t count_lines(std::string_view text) {
@@ -157,7 +157,7 @@ void stderr_buffer::set_wait_max(std::chrono::milliseconds limit) {
         start_timer();
 }
 
-/// It may be called inside print(), so the timer calls the waiters.
+/// This may run inside print(), so it leaves calling the waiters to the timer.
 void stderr_buffer::on_taken() {
     if (pending() > low_water)
         return;

@@ -28,7 +28,7 @@ class stderr_buffer {
     using formatter = std::string (*)(std::string_view level, std::string_view text,
                                       std::string_view remedy);
     static constexpr std::size_t backlog_max = std::size_t{1} << 20U; // bytes
-    /// Writers that can wait do so from here until half of it is left.
+    /// Writers that can wait pause at this many unread bytes, and resume at half as many.
     static constexpr std::size_t high_water = backlog_max / 4;
 
     explicit stderr_buffer(int descriptor);
@@ -47,7 +47,8 @@ class stderr_buffer {
     /// Writes a message of our own, which starts on a new line.
     void print(std::string_view message);
     /// Writes the next piece of another program's output, which may start or end inside a line.
-    /// Such a line is finished once it is started, unless that takes another backlog_max.
+    /// Once the start of a line is written, its rest is not dropped unless the backlog would exceed
+    /// twice backlog_max.
     void forward(std::string_view bytes);
     /// Writes a control sequence for the terminal, which is never dropped.
     void control(std::string_view sequence) { out_.write_at_once(sequence); }
@@ -68,7 +69,7 @@ class stderr_buffer {
   private:
     using clock = std::chrono::steady_clock;
 
-    /// Of the last line that was passed to forward().
+    /// The state of the last line that was passed to forward().
     enum class line_state { complete, started, dropped };
     struct notice {
         std::uint64_t position; // in out_

@@ -4,9 +4,10 @@ namespace taskwire::tools {
 
 namespace {
 
-constexpr std::size_t sample_size = 4096; // of a text whose encoding is in question
+constexpr std::size_t sample_size = 4096; // the bytes that are examined to detect UTF-16
 
-/// True if the text starts with two Latin-1 characters in UTF-16, or its first line end is one.
+/// True if the text starts with two Latin-1 characters in UTF-16, or if its first line end is in
+/// UTF-16.
 /// `low` is the offset of the low byte within a code unit.
 bool is_utf16(std::string_view text, std::size_t low) {
     const auto is_latin1 = [text, low](std::size_t unit) {

@@ -11,7 +11,7 @@ inline constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 /// byte order mark, otherwise "UTF-16LE" or "UTF-16BE". For any other text, "".
 std::string_view detect_utf16(std::string_view text);
 
-/// Without the blanks and line ends around it, also those of web pages (U+00A0).
+/// Removes the blanks and line ends around a text, including no-break spaces (U+00A0).
 std::string_view trimmed(std::string_view text);
 
 /// The first `size_max` bytes, without splitting a character.

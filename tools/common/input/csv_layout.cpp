@@ -38,7 +38,7 @@ bool starts_like_r_table(std::string_view text) {
            text.starts_with("\"\r\n\"1\" ");
 }
 
-/// True for a few rows of one cell. They may be a title, which a header may already follow.
+/// True for a few rows of one cell. They may be a title, possibly followed by the header.
 bool may_be_title(std::span<const sample_row> rows) {
     const bool may_end_in_header =
         rows.back().source.find_first_of(usual_separators) != std::string_view::npos;
@@ -46,7 +46,7 @@ bool may_be_title(std::span<const sample_row> rows) {
            std::ranges::all_of(rows, [](const sample_row& row) { return row.cells.size() == 1; });
 }
 
-/// Finds a layout step by step. Each step can set its fault.
+/// Finds a layout step by step. Each step can set the layout's fault.
 class layout_finder {
   public:
     layout_finder(std::string_view text, std::uint64_t line, more_input more,
@@ -75,7 +75,7 @@ class layout_finder {
         if (layout_.has_short_sample && !has_header_and_row(sample))
             return missing_;
         read_sample(sample);
-        if (layout_.has_short_sample && layout_.fault) // more rows may lift it
+        if (layout_.has_short_sample && layout_.fault) // more rows may resolve the fault
             return missing_;
         return std::move(layout_);
     }
@@ -129,7 +129,7 @@ class layout_finder {
                has_number(sample.rows.back());
     }
 
-    /// One for each possible separator; none if more text is needed.
+    /// Returns a sample for each possible separator, or none if more text is needed.
     std::vector<csv_sample> take_samples() {
         const std::size_t needed = more_ == more_input::expected ? row_count() : 1;
         std::vector<csv_sample> result;
@@ -300,8 +300,8 @@ class layout_finder {
         }
     }
 
-    /// Only spaces show that R wrote the file. Otherwise the missing name could be that of any
-    /// column.
+    /// R writes no name for its column of row names. Only a space as separator shows that R wrote
+    /// the file; in other files, the missing name could be that of any column.
     void add_column_of_row_names(std::span<const sample_row> table) {
         if (layout_.separator == ' ' && !options_.allows_ragged_rows && has_row_names(table))
             layout_.columns.emplace_back();

@@ -33,12 +33,12 @@ struct csv_column {
 struct csv_layout {
     std::optional<char> separator = {}; // none for a single column
     std::vector<csv_column> columns = {};
-    std::vector<std::string> header = {}; // its cells, whatever --columns says
+    std::vector<std::string> header = {}; // the header's cells, whatever --columns says
     std::uint64_t header_line = 0;        // 0 if there is none
-    std::uint64_t second_header_line = 0; // of a row that looks like one, or 0
+    std::uint64_t second_header_line = 0; // a later row that looks like a header, or 0
     bool is_r_table = false;              // as R's write.table writes it by default
-    bool may_lack_quoting = false;        // it has tabs, and its first rows need no quotes
-    bool has_short_sample = false;        // a pause has ended it
+    bool may_lack_quoting = false;        // tab-separated, and the first rows need no quotes
+    bool has_short_sample = false;        // a pause in the input cut the sample short
     std::size_t preamble_size = 0;        // bytes before the first row
     std::uint64_t first_line = 1;         // of the first row
     std::vector<std::string> warnings = {};
@@ -56,7 +56,7 @@ inline constexpr std::size_t sample_row_count = 30;
 inline constexpr std::size_t csv_sample_size_max = std::size_t{1} << 20U;
 
 /// Finds the layout from UTF-8 text that starts at `line`, which is that of --header-line if it is
-/// given. The result does not depend on how much more text it gets than it needs.
+/// given. Text beyond the sample does not change the result.
 std::variant<csv_layout, missing_lines> find_layout(std::string_view text, std::uint64_t line,
                                                     more_input more, const csv_options& options);
 

@@ -214,8 +214,8 @@ void csv_reader::watch_single_column(const csv_row& row, std::string_view source
                         row.line, layout_.header_line));
 }
 
-/// Each attempt reads the buffer from its start, so it waits for the lines that the last one
-/// lacked.
+/// True if it is too early for another attempt to find the layout. Each attempt reads the buffer
+/// from its start, so the next one waits for the lines that the last one lacked.
 bool csv_reader::lacks_lines(std::string_view chunk, more_input more) {
     const auto is_line_end = [](char each) { return each == '\n' || each == '\r'; };
     const auto added = static_cast<std::size_t>(std::ranges::count_if(chunk, is_line_end));
@@ -286,7 +286,7 @@ bool csv_reader::skip_known_lines(bool is_last) {
         const csv_row* const line =
             lines.scan(rest.substr(0, csv_sample_size_max), is_last && !is_cut);
         if (line == nullptr)
-            return is_last || is_cut; // find_layout() reports it
+            return is_last || is_cut; // find_layout() reports the missing header
         const auto declared =
             sample_line_ == 1 ? parse_separator_line(line->cells.front()) : std::nullopt;
         if (!declared && sample_line_ >= header_line)
@@ -344,7 +344,7 @@ header_match csv_reader::match_header(const csv_row& row, std::string_view sourc
     const header_match match = header_.compare(decoded->cells);
     if (match != header_match::none && !header_.has_only_numbers())
         return match;
-    // Numbers and given names count only as the keys in their own order.
+    // A header of numbers, or the names of --columns, count as repeated only in the same order.
     const header_match keys =
         options_.columns.empty() ? match : given_names_.compare(decoded->cells);
     return keys == header_match::same_order ? keys : header_match::none;

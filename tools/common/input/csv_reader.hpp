@@ -51,23 +51,24 @@ class csv_reader {
     std::size_t size_max_;
     missing_lines missing_;
     std::size_t sample_start_ = 0;  // in buffer_
-    std::uint64_t sample_line_ = 1; // its line
+    std::uint64_t sample_line_ = 1; // the line at sample_start_
     csv_layout layout_;
-    std::string short_sample_; // of a single column: it grows on after the pause that ended it
+    /// The sample that suggested a single column when the input paused. Later input is appended.
+    std::string short_sample_;
     std::vector<std::string> titles_; // the first lines above the header, including `sep=;`
     csv_header header_;
-    csv_header given_names_;             // by --columns
+    csv_header given_names_;             // the names of --columns
     std::optional<csv_scanner> scanner_; // once the layout is known
-    std::vector<std::string> keys_;      // of the columns, in JSON
+    std::vector<std::string> keys_;      // the columns' keys, as JSON strings
     std::size_t named_width_ = 0;        // the cells that a row must have
     bool is_in_large_row_ = false;
     bool follows_empty_row_ = false;
-    std::uint64_t possible_header_line_ = 0; // of the previous row, or 0
+    std::uint64_t possible_header_line_ = 0; // the previous row if it may be a header, or 0
     std::uint64_t word_row_count_ = 0;       // consecutive rows that could be headers
     bool has_reported_header_ = false;
     bool has_reported_quotes_ = false;
     std::string buffer_;
-    std::size_t taken_ = 0;           // bytes of buffer_ that are out
+    std::size_t taken_ = 0;           // bytes of buffer_ that have been passed on
     std::uint64_t dropped_ = 0;       // bytes of the stream before buffer_
     std::uint64_t unparsed_line_ = 1; // the line at taken_
     std::uint64_t number_ = 0;

@@ -93,7 +93,7 @@ bool stands_out(std::span<const sample_row> rows) {
     return false;
 }
 
-/// True if its numbers are four or more consecutive years, as in the header of a time series.
+/// True if the row's numbers are four or more consecutive years, as in the header of a time series.
 bool lists_years(const sample_row& row) {
     int first = 0;
     int count = 0;

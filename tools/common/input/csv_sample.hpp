@@ -17,7 +17,7 @@ struct sample_row {
     std::vector<std::string> cells;
     std::string_view fault;
     std::uint64_t line = 0;
-    std::size_t end = 0; // its offset in the sampled text
+    std::size_t end = 0; // the offset of the row's end in the sampled text
     std::uint64_t next_line = 0;
     bool follows_empty_row = false;
     std::string_view source = {}; // in the sampled text
@@ -26,7 +26,7 @@ struct sample_row {
     std::size_t width() const;
 };
 
-/// The first rows that are not empty, as they are with one separator.
+/// The first rows that are not empty, split at one particular separator.
 struct csv_sample {
     std::optional<char> separator;
     std::vector<sample_row> rows = {};
@@ -41,8 +41,8 @@ csv_sample take_sample(std::string_view text, bool is_last, csv_dialect dialect,
 /// With `starts_with_header` they must agree with the first row.
 std::size_t count_agreeing_rows(const csv_sample& sample, bool starts_with_header);
 
-/// True if the separator divides every row, and the second row and most others as it does the
-/// first.
+/// True if the separator splits every row, and if the second row and most others have as many cells
+/// as the first, apart from blank cells at the end.
 bool fits_first_row(const csv_sample& sample);
 
 /// The index of the first row that is as wide as most rows.
@@ -72,7 +72,8 @@ bool looks_like_header(std::span<const std::string> cells);
 /// True for `NA`, `null` and the like, which stand for a value and are no names.
 bool is_missing_value(std::string_view cell);
 
-/// The header of a table that is wider than all rows above it, and has all rows below it; or null.
+/// Finds a header that is wider than all rows above it, and whose table includes all rows below it.
+/// Returns null if there is none.
 const sample_row* find_wider_header(std::span<const sample_row> rows);
 
 /// The second row, or one after an empty row, if it looks like a header, too; or null.

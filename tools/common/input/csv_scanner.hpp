@@ -26,8 +26,8 @@ struct csv_row {
     std::size_t size = 0;               // bytes, including the line end
     std::uint64_t line = 0;             // where it starts
     std::string_view fault = {};        // "" if it is well-formed
-    bool has_needless_quotes = false;   // around a cell that no spreadsheet would quote
-    bool has_space_after_quote = false; // or a tab; it is not part of the cell
+    bool has_needless_quotes = false;   // a cell is quoted that no spreadsheet would quote
+    bool has_space_after_quote = false; // a space or tab after a closing quote was dropped
 
     /// True for a line of white space, or of nothing but separators.
     bool is_empty() const;
@@ -44,8 +44,9 @@ class csv_scanner {
     /// call must get the same text with more appended. The row is valid until the next call.
     const csv_row* scan(std::string_view text, bool is_last);
 
-    /// Frees what it has of an incomplete row, and returns the number of those bytes. The next call
-    /// of scan() must get the text after them, and only finds where the row ends.
+    /// Frees the cells of an incomplete row, and returns the number of bytes scanned in that row.
+    /// The next call of scan() must get the text after those bytes, and only finds where the row
+    /// ends.
     std::size_t discard();
 
     /// Where the row that is being scanned starts.
@@ -61,8 +62,8 @@ class csv_scanner {
         after_quote,
         after_cell,    // spaces or tabs have followed the closing quote
         padding,       // spaces at the start of a cell
-        padded_open,   // a quote has followed them, and the cell has an odd number of quotes
-        padded_closed, // an even number
+        padded_open,   // a quote has followed the padding, and the number of quotes is odd
+        padded_closed, // like padded_open, but the number of quotes is even
     };
 
     void take(char next);
@@ -82,7 +83,7 @@ class csv_scanner {
 /// True if quotes make one row of several lines, each of which has `cell_count` cells by itself.
 bool joins_complete_rows(std::string_view source, char separator, std::size_t cell_count);
 
-/// The fault of a row that has taken the rest of the input with it.
+/// The fault of a row whose open quote has swallowed the rest of the input.
 inline constexpr std::string_view unclosed_quote =
     "a quote is not closed before the end of the input";
 

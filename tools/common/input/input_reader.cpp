@@ -26,7 +26,7 @@ text_encoding detect_encoding(std::string_view start, text_encoding usual) {
 }
 
 std::size_t held_size_max(const input_options& options) {
-    constexpr std::uint64_t message_size_max = std::uint64_t{512} << 20U; // of any broker
+    constexpr std::uint64_t message_size_max = std::uint64_t{512} << 20U; // no broker allows more
     return static_cast<std::size_t>(std::min(options.records.size_max, message_size_max)) +
            options.size_margin;
 }
@@ -67,7 +67,7 @@ void input_reader::read_plain(std::string_view chunk, bool is_last) {
         batch_.records.push_back(*std::move(found));
 }
 
-/// Each warning comes only once. With --jsonl, the parser reports these bytes.
+/// Each warning comes only once. --jsonl needs none, because its parser reports suspicious bytes.
 void input_reader::warn_about_lines(bool is_last) {
     const auto suggest = [this](std::string_view second) {
         const std::string_view text = suggest_format(first_line_, second);

@@ -22,9 +22,10 @@ struct input_options {
     input_format format = input_format::plain;
     record_options records = {};
     csv_options csv = {};
-    /// Of CSV and JSON records. A byte order mark overrides it, and UTF-16 needs none.
+    /// The encoding of CSV and JSON records. A byte order mark overrides it, and UTF-16 is detected
+    /// even without one.
     text_encoding encoding = text_encoding::utf8;
-    bool suggests_format = true; // if plain lines look like CSV or JSON
+    bool suggests_format = true; // warn if plain lines look like CSV or JSON
     std::optional<json_path> records_at = {};
     /// A row or record can be longer than its body, so a reader holds this much more than
     /// `records.size_max`.
@@ -55,8 +56,8 @@ class input_reader {
     csv_reader csv_;
     json_record_reader json_;
     std::optional<text_decoder> decoder_;
-    std::string start_;      // of the stream, until it shows the encoding
-    std::string first_line_; // until there is a second one
+    std::string start_;      // the first bytes, kept until the encoding is known
+    std::string first_line_; // kept until the second line arrives
     bool has_warned_ = false;
     record_batch batch_;
 };

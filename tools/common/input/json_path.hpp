@@ -51,12 +51,12 @@ class json_path_finder {
     json_path path_;
     std::size_t depth_ = 0;
     std::size_t matched_ = 0; // the open objects and arrays that are on the path
-    std::size_t index_ = 0;   // of the current element in the innermost of those
-    std::string other_names_; // in it, for an error
-    std::string string_;      // the start of the last one, as it is written
+    std::size_t index_ = 0;   // the current element of the innermost matched array
+    std::string other_names_; // the keys of the innermost matched object, for an error
+    std::string string_;      // the start of the last string, with its escapes
     std::uint64_t document_line_ = 0;
     bool is_selected_ = false; // the next value is on the path
-    bool is_found_ = false;    // in this document
+    bool is_found_ = false;    // the array has been found in this document
     bool is_in_string_ = false;
     bool is_escaped_ = false;
 };

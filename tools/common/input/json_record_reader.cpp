@@ -16,7 +16,7 @@ namespace taskwire::tools {
 namespace {
 
 constexpr std::size_t leading_null_count_max = 10'000;
-constexpr std::size_t escape_size_max = 6; // bytes that stand for one
+constexpr std::size_t escape_size_max = 6; // an escape of six bytes can stand for one byte
 
 bool is_one_of(char each, std::string_view set) {
     return set.find(each) != std::string_view::npos;
@@ -92,7 +92,7 @@ void json_record_reader::read(std::string_view chunk, more_input more, record_ba
         finish(out);
     if (more == more_input::abandoned)
         add_leading_nulls(out);
-    std::size_t end = lines_.size(); // it does not move any more
+    std::size_t end = lines_.size(); // lines_ is complete, so views into it stay valid
     for (auto each = out.records.rbegin(); each != out.records.rend(); ++each) {
         const auto start = static_cast<std::size_t>(each->at - dropped_);
         each->framed = std::string_view(lines_).substr(start, std::exchange(end, start) - start);
@@ -163,7 +163,7 @@ void json_record_reader::take(char next, record_batch& out) {
     }
 }
 
-/// The body of a string is its text, without the escapes.
+/// A string gets a higher limit, because its body is its text, which is shorter without escapes.
 bool json_record_reader::is_too_large() const {
     return has_pieces_ ||
            compact_.size() / (compact_.starts_with('"') ? escape_size_max : 1) > size_max_;

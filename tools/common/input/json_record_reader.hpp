@@ -15,8 +15,8 @@ namespace taskwire::tools {
 /// Splits a stream of JSON in UTF-8 into records: the elements of each top-level array, and all
 /// other top-level values. A body is the record without its white space, so numbers and the order
 /// of members stay as they are written. The body of a string is its text. `framed` is one line.
-/// It only finds where records end; nlohmann-json checks them. It does no I/O, and holds at most
-/// one incomplete record.
+/// The reader only finds where records end; nlohmann-json checks them. It does no I/O, and holds at
+/// most one incomplete record.
 class json_record_reader {
   public:
     /// With a `path`, the records are the elements of the array there, in each top-level value. A
@@ -57,7 +57,7 @@ class json_record_reader {
     bool has_pieces_ = false; // its start has been passed on
     bool are_pieces_wrapped_ = false;
     char last_token_ = '\0';      // its last byte that is not white space
-    std::uint64_t last_line_ = 0; // of that byte
+    std::uint64_t last_line_ = 0; // the line of last_token_
     std::string source_;
     std::string compact_;
     std::uint64_t first_line_ = 0;

@@ -7,7 +7,7 @@
 
 /// JSON cannot hold bytes that are not UTF-8, nor AMQP's field types, so the worker's lines carry
 /// the originals as well. An original replaces a value only while that value is still what the
-/// worker printed for it: whatever a filter such as jq has changed or removed stays so.
+/// worker printed for it: changes and removals by a filter such as jq are kept.
 namespace taskwire::tools {
 
 /// The text that the worker prints for these bytes: U+FFFD replaces what is not UTF-8.

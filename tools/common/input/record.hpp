@@ -17,7 +17,7 @@ enum class more_input {
     none,
 };
 
-/// After a read that has returned so many bytes.
+/// What follows a read that has returned `size` bytes.
 constexpr more_input more_after(std::size_t size) {
     return size == 0 ? more_input::none : more_input::expected;
 }
@@ -27,21 +27,21 @@ struct record {
     std::string_view body = {}; // not valid if it is too large
     /// The bytes that give the same task when they are read again, including the delimiter.
     std::string_view framed = {};
-    std::uint64_t at = 0;     // the offset of `framed` in the stream that all of them form
+    std::uint64_t at = 0;     // the offset of `framed` in the concatenation of all records
     std::uint64_t number = 0; // of the record, from 1, without skipped empty ones
     std::uint64_t line = 0;   // where it starts, as an editor shows it
     bool too_large = false;
     bool begins = true;               // `framed` is the first piece
-    bool ends = true;                 // and the last one
+    bool ends = true;                 // `framed` is the last piece
     std::string fault = {};           // why it cannot be a task; "" if it can
-    std::uint64_t number_in_line = 1; // among the records that start there
+    std::uint64_t number_in_line = 1; // among the records that start in that line
 };
 
 /// Why the rest of the input cannot be read.
 struct input_fault {
     std::string problem;
     std::string remedy;
-    std::string resume_options = {}; // that read the same input from a second header on
+    std::string resume_options = {}; // the options to resume the input at a second header
 };
 
 /// What a reader has found in one chunk of its input.

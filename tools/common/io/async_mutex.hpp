@@ -10,7 +10,7 @@ namespace taskwire::tools {
 /// A mutex for coroutines, which get it in the order in which they asked.
 /// *Lifetimes*: it must outlive its guards. *Thread safety*: none.
 class async_mutex {
-    using line = std::list<wake_up>; // the first has the mutex
+    using line = std::list<wake_up>; // the first waiter holds the mutex
 
   public:
     /// Holds the mutex, or a place in its line, until it is destroyed.

@@ -18,7 +18,7 @@ struct child_answer {
 /// *Thread safety*: none.
 class answer_scanner {
   public:
-    /// Of what follows the ticket; the rest of a longer line is dropped.
+    /// The limit for the text after the ticket; the rest of a longer line is dropped.
     static constexpr std::size_t answer_size_max = 4096;
 
     /// *Lifetimes*: the views are valid until the next call, and as long as the bytes given.

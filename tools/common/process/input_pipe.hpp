@@ -26,12 +26,12 @@ class input_pipe {
 
     /// What does not fit into the pipe follows as the child reads.
     void send(std::string_view request);
-    /// True if the child has taken a byte of the last request. That is known even after its end,
-    /// but not after close().
+    /// True if the child has taken a byte of the last request. This works even after the child has
+    /// exited, but not after close().
     bool is_request_read();
     /// False once every process has closed the other end.
     bool has_reader();
-    /// -1 if it is closed.
+    /// Returns -1 if the pipe is closed.
     int descriptor() { return writer_.native_handle(); }
 
   private:
@@ -42,8 +42,8 @@ class input_pipe {
     asio::posix::stream_descriptor writer_;
     std::string backlog_;
     std::size_t backlog_written_ = 0;
-    std::uint64_t written_ = 0;       // since open()
-    std::uint64_t request_start_ = 0; // in the same count
+    std::uint64_t written_ = 0;       // bytes written since open()
+    std::uint64_t request_start_ = 0; // the offset of the last request in those bytes
 };
 
 } // namespace taskwire::tools

@@ -20,7 +20,7 @@ namespace taskwire::tools {
 
 namespace {
 
-/// "" if the process has gone, or hides it.
+/// Returns "" if the process has exited, or the file is not readable.
 std::string read_proc_file(const std::string& path) {
     constexpr std::size_t size_max = 4096;
     std::string text;
@@ -43,8 +43,8 @@ std::uint64_t proc_field(const std::string& text, std::string_view name, int bas
 
 enum class thread_state { active, blocked, may_poll_pipe, reads_pipe };
 
-/// The descriptors of poll() and select() are in the process's memory, but /proc lists those of
-/// epoll.
+/// True if the system call may be waiting for the pipe. /proc lists the descriptors of epoll, but
+/// not those of poll() and select(), so these two always count.
 bool may_poll(long call, const std::string& first_descriptor_info, const std::string& pipe) {
     bool is_poll = call == SYS_ppoll || call == SYS_pselect6;
     bool is_epoll = call == SYS_epoll_pwait;

@@ -18,8 +18,8 @@ struct pipe_reader {
     bool is_deadlocked = false;
 };
 
-/// `pipe` is our end of it. Finds nothing where the system hides a process's system calls, and
-/// does not see a process that waits in poll() or epoll_wait().
+/// `pipe` is our end of the pipe. Finds nothing where the system hides a process's system calls,
+/// and does not see a process that waits in poll() or epoll_wait().
 std::optional<pipe_reader> find_pipe_reader(pid_t session, int pipe);
 
 /// False only if it is certain that no process waits for data in the pipe at this moment.

@@ -32,7 +32,8 @@ inline std::string shorten_unit(const std::string& time) {
     return time;
 }
 
-/// `10/s`, `100/5min`, or so many a second. Returns what is wrong with it, or "".
+/// Parses `10/s`, `100/5min`, or a bare number, which means per second. Returns what is wrong with
+/// it, or "".
 inline std::string read_rate(const std::string& text, typed_rate& out) {
     const std::size_t slash = text.find('/');
     std::string time = slash == std::string::npos ? "s" : shorten_unit(text.substr(slash + 1));

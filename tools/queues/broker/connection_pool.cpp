@@ -21,9 +21,10 @@ namespace {
 /// A connection that is blocked, or still waits for a leader, does not answer a close.
 constexpr std::chrono::seconds close_time_max{1};
 constexpr std::chrono::seconds control_idle_time{5};
-/// The broker logs each connection that it refuses.
+/// How long a purpose shares a connection before it tries again. The broker logs each refusal.
 constexpr std::chrono::seconds sharing_time{30};
-/// Workers open a second connection for a moment, so a limit on connections may pass at once.
+/// Workers open a second connection for a moment, so a refusal at the connection limit is often
+/// temporary, and worth retrying.
 constexpr int connect_count_max = 7;
 constexpr std::chrono::milliseconds connect_pause{500};
 constexpr std::chrono::milliseconds channel_count_lag{200};
@@ -34,11 +35,12 @@ constexpr std::chrono::seconds credentials_interval{1};
 /// meanwhile. Source: RabbitMQ 4.3.5, rabbit_amqqueue.erl, with/4.
 constexpr std::chrono::seconds probe_time_max{90};
 
-/// Its internal backend ignores the request, so a password does no harm.
+/// The first version with connection.update-secret. RabbitMQ's internal authentication backend
+/// ignores that request, so sending it a password does no harm.
 /// Source: RabbitMQ 3.10 to 4.3, rabbit_access_control.erl, update_state/2.
 constexpr broker_version knows_update_secret{3, 8, 0};
 
-/// Of a connection's name, by purpose.
+/// The suffix of a connection's name, indexed by purpose.
 constexpr std::array name_suffixes{"",           " (replies)",   " (copies)",
                                    " (copies)",  " (roll call)", " (probe)",
                                    " (permits)", " (login)"};
@@ -250,7 +252,8 @@ void connection_pool::watch_credentials() {
         });
 }
 
-/// A token that the broker refuses would close the connection, so it has to log in first.
+/// Updating the secret to a token that the broker refuses would close the connection. So new
+/// credentials are first tested with a separate login.
 asio::awaitable<void> connection_pool::renew_credentials() {
     is_renewing_ = true;
     if (credentials_.start_trial(clock::now())) {
@@ -258,7 +261,8 @@ asio::awaitable<void> connection_pool::renew_credentials() {
         try {
             co_await connect(purpose::login, trial, nullptr);
         } catch (const error& fault) {
-            if (kind_of(fault) == refusal_kind::connection_limit) // that follows the login
+            // The broker checks the connection limit only after a successful login.
+            if (kind_of(fault) == refusal_kind::connection_limit)
                 credentials_.on_accepted(trial->login);
             else if (is_login_refused(fault))
                 credentials_.on_refused(trial->login, fault);
@@ -280,7 +284,7 @@ asio::awaitable<void> connection_pool::update_secret(connection_ptr connection) 
         const broker_version version = co_await connection->version();
         if (version >= knows_update_secret)
             co_await connection->update_secret(latest.password, "the URL file has changed");
-    } catch (const error& fault) { // the next login uses it anyway
+    } catch (const error& fault) { // the next login uses the new secret anyway
         log_.detail(std::string("cannot renew the secret of a connection: ") + fault.what());
     }
 }

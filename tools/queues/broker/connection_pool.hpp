@@ -19,14 +19,14 @@ namespace taskwire::tools {
 /// What a connection is for. Purposes are kept apart because an alarm blocks a connection that
 /// publishes, and because a request to a queue without a leader can close its connection.
 enum class purpose {
-    main,      // tasks
-    replies,   // of producer --wait
-    control,   // questions about queues, and all that a worker publishes
-    copies,    // of failed, peek and move
-    roll_call, // during an alarm, or to look for spare channels
+    main,      // publishes and consumes tasks
+    replies,   // receives the replies of producer --wait
+    control,   // carries requests about queues, and everything that a worker publishes
+    copies,    // publishes the copies that failed, peek and move make
+    roll_call, // carries roll calls during an alarm, and tests for spare channels
     probe,     // waits for the answer of a queue whose node is down
-    permits,   // of shared limits
-    login,     // to try new credentials
+    permits,   // holds the permits of shared limits
+    login,     // tries new credentials
 };
 
 /// Whether a request may go over the connection of another purpose.
@@ -34,15 +34,16 @@ enum class sharing { allowed, never };
 
 /// Owns a process's connections to one broker, and knows the broker's limits.
 ///
-/// Each purpose gets a connection when it first needs one. If that is refused, for whatever reason,
-/// it shares one that is open. After the first refusal of a channel, optional channels are closed
-/// for good, and their users take turns on a control_channel. A new connection starts with the host
-/// that has accepted the last one, so that a silent host delays only the first.
+/// Each purpose gets a connection when it first needs one. If the broker refuses that connection,
+/// for whatever reason, the purpose shares one that is open. After the first refusal of a channel,
+/// optional channels are closed for good, and their users take turns on a control_channel. A new
+/// connection starts with the host that has accepted the last one, so that a silent host delays
+/// only the first.
 /// *Lifetimes*: it must outlive the run of the event loop; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand. *Errors*: throws taskwire::error.
 class connection_pool {
   public:
-    /// A leader that is there answers sooner, also on a busy broker.
+    /// A queue with a leader answers well within this time, even on a busy broker.
     static constexpr std::chrono::seconds answer_time_max{10};
 
     /// `url_file`: where to look for new credentials; may be "".
@@ -56,20 +57,21 @@ class connection_pool {
     const connect_options& broker() const { return broker_; }
     /// The "host:port" that has accepted the latest login; "" before the first.
     const std::string& latest_host() const { return latest_host_; }
-    /// The latest ones that have logged in.
+    /// The credentials of the latest successful login.
     const proto::credentials& credentials() const { return credentials_.accepted(); }
 
     // --- connections
 
-    /// For `main` or `replies`. The pool sets `options.connect`.
+    /// Opens the connection for `main` or `replies`. The pool sets `options.connect`.
     asio::awaitable<client> open_client(purpose use, client_options options);
     /// Opens the main connection for a command that ends if it is lost.
     asio::awaitable<client> open_main();
     /// Null until it has been opened.
     const client& main() const { return main_; }
-    /// For the other purposes. Connects if necessary.
+    /// Returns the connection for any other purpose, and connects if necessary.
     asio::awaitable<connection_ptr> connection_for(purpose use, sharing rule = sharing::allowed);
-    /// From the main connection if it is open, otherwise from the control connection.
+    /// Reads the properties from the main connection if it is open, otherwise from the control
+    /// connection.
     asio::awaitable<table> server_properties();
 
     /// True if the purpose has been given the connection of another.
@@ -88,20 +90,21 @@ class connection_pool {
     /// From now on the control connection closes after some seconds without use, unless it
     /// `is_needed`.
     void close_when_idle(std::function<bool()> is_needed) { is_needed_ = std::move(is_needed); }
-    /// Shortens that time for once, unless the connection is also used to publish.
+    /// Shortens the current idle period of the control connection, unless the connection is also
+    /// used to publish.
     void close_soon();
     /// Closes the purpose's own connection, until it is needed again.
     asio::awaitable<void> disconnect(purpose use);
-    /// The same for good, and without waiting.
+    /// Closes the purpose's own connection permanently, without waiting for the broker.
     void close(purpose use);
-    /// Closes all. The event loop cannot end before that.
+    /// Closes all connections. The event loop cannot end before this call.
     void close();
 
     // --- channels
 
-    /// A channel for one user. It ends with its connection.
+    /// Opens a channel that is not shared. It is not reopened if its connection is lost.
     asio::awaitable<pooled_channel> open_channel(purpose use, sharing rule = sharing::allowed);
-    /// At each refusal of a channel. The handler closes those that the tool can do without.
+    /// The handler is called whenever a channel is refused, and should close the optional channels.
     void on_channel_shortage(std::function<void(const error& refusal)> handler) {
         on_channel_shortage_ = std::move(handler);
     }
@@ -111,9 +114,10 @@ class connection_pool {
     /// Releases the optional channels if `fault` is a lack of channels. Returns true if another try
     /// may succeed, after await_closed_channels().
     bool make_room(const error& fault);
-    /// Tries to open so many on a connection of its own, because a refusal closes the connection.
+    /// Tests whether `count` more channels can be opened. The test uses a separate connection,
+    /// because a refusal closes the connection.
     asio::awaitable<bool> has_spare_channels(std::size_t count);
-    /// The broker counts a channel for a moment longer than it is open.
+    /// Waits briefly, because a closed channel counts against the broker's limits a moment longer.
     asio::awaitable<void> await_closed_channels() const;
 
   private:
@@ -121,19 +125,20 @@ class connection_pool {
 
     struct slot {
         connection_ptr connection;
-        /// If set, `connection` is another purpose's, and it then tries for its own again.
+        /// Set if `connection` belongs to another purpose. After this time, the purpose tries again
+        /// to open its own.
         std::optional<clock::time_point> shares_until;
         async_mutex connecting;
         asio::cancellation_signal abort;
         std::function<void(bool, std::string_view)> on_blocked;
         std::function<void(const error&)> on_sharing;
-        bool has_met_limit = false; // on connections, at its last refusal
+        bool has_met_limit = false; // the last refusal was due to a connection limit
         bool is_closed = false;
     };
 
     slot& slot_of(purpose use) { return slots_.at(static_cast<std::size_t>(use)); }
     const slot& slot_of(purpose use) const { return slots_.at(static_cast<std::size_t>(use)); }
-    /// `recovery`, here and below: null for a plain connection.
+    /// In these three functions, `recovery` is null for a connection that does not recover.
     asio::awaitable<void> connect_or_share(purpose use, sharing rule,
                                            const client_options* recovery);
     asio::awaitable<void> connect(purpose use, connection_ptr attempt,
@@ -151,7 +156,7 @@ class connection_pool {
 
     strand strand_;
     connect_options broker_;
-    std::string latest_host_; // that has accepted a login
+    std::string latest_host_;
     reporter& log_;
     credential_store credentials_;
     alarm_clock credentials_timer_;

@@ -10,8 +10,9 @@ namespace taskwire::tools {
 
 namespace {
 
-/// A channel that has met a queue without a leader nacks its messages until the old leader's node
-/// is back. A full queue nacks too, so a channel is replaced only at this age.
+/// Once a channel has published to a queue without a leader, the broker nacks its messages until
+/// the old leader's node is back. A full queue nacks too, so a channel is replaced only at this
+/// age.
 /// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 constexpr std::chrono::seconds nacking_channel_age_max{5};
 
@@ -34,7 +35,8 @@ asio::awaitable<async_mutex::guard> control_channel::open_alone() {
     co_return turn;
 }
 
-/// It tries once more if the connection has been lost since the last turn, or after making room.
+/// Tries a second time after a failure other than a timeout: the connection may have been lost
+/// since its last use, or optional channels may have been closed.
 asio::awaitable<void> control_channel::open() {
     lacks_channel_ = false;
     for (bool is_first_try = true;; is_first_try = false) {
@@ -58,7 +60,7 @@ asio::awaitable<void> control_channel::open() {
         } catch (const error& fault) {
             connection->on_open_failed(fault);
             if (fault.code() == errc::request_timed_out && !pool_.is_sharing(use_))
-                connection->close(); // RabbitMQ's can wait for a lost node
+                connection->close(); // the broker's end may be stuck on a lost node
             pool_.make_room(fault);
             lacks_channel_ = is_channel_limit(fault) || fault.code() == errc::channels_exhausted;
             if (!is_first_try || fault.code() == errc::request_timed_out)
@@ -125,7 +127,7 @@ void control_channel::publish(std::string_view queue, const spec::basic::propert
 }
 
 asio::awaitable<void> control_channel::drain() {
-    std::error_code ended; // then all have an outcome
+    std::error_code ended; // every publish has its outcome even after an error
     if (publisher_)
         co_await publisher_.drain(asio::redirect_error(asio::use_awaitable, ended));
 }
@@ -146,14 +148,15 @@ asio::awaitable<got> control_channel::get(std::string_view queue,
     const async_mutex::guard turn = co_await open_alone();
     try {
         const spec::basic::get question{.queue = queue};
-        const publisher sender = publisher_; // close() may come meanwhile
+        const publisher sender = publisher_; // close() may reset publisher_ meanwhile
         got oldest = co_await sender.request(question);
         if (!oldest.empty) {
             if (should_take(oldest.message))
                 co_await sender.ack(oldest.message);
             else
                 co_await sender.nack(oldest.message, true);
-            const spec::basic::qos barrier{.prefetch_count = 1}; // its answer comes after that
+            // The broker answers this request only after it has processed the ack or nack.
+            const spec::basic::qos barrier{.prefetch_count = 1};
             co_await sender.request(barrier);
         }
         co_return oldest;

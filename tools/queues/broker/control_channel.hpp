@@ -20,8 +20,8 @@ namespace taskwire::tools {
 /// One channel that a tool shares between confirmed publishes and requests. It opens when it is
 /// needed, and again after a loss.
 ///
-/// A request that the broker refuses closes the channel, and the confirms that were due are lost.
-/// So a request waits for those, and then has the channel to itself.
+/// A request that the broker refuses closes the channel, and its outstanding confirms are lost. So
+/// a request waits for all confirms, and then has the channel to itself.
 /// *Lifetimes*: it must outlive its coroutines; the pool is borrowed.
 /// *Thread safety*: none; everything on the strand.
 /// *Errors*: throws taskwire::error if the broker cannot be reached, or refuses a request.
@@ -40,8 +40,8 @@ class control_channel {
     asio::awaitable<publish_outcome>
     publish(std::string_view queue, spec::basic::properties properties, std::string_view body);
 
-    /// For many copies in their order, by a tool that asks nothing meanwhile: ready() waits until
-    /// one can be sent, `done` gets its outcome, and drain() awaits all outcomes.
+    /// These three functions publish many copies in order; make no request meanwhile. ready() waits
+    /// until a copy can be sent, `done` gets its outcome, and drain() awaits all outcomes.
     asio::awaitable<void> ready();
     void publish(std::string_view queue, const spec::basic::properties& properties,
                  std::string_view body, std::function<void(const publish_outcome&)> done);
@@ -59,8 +59,8 @@ class control_channel {
         }
     }
     asio::awaitable<reply<spec::queue::declare>> declare(timed_declare declaration);
-    /// Takes the oldest message out of a queue if `should_take` says so; otherwise that goes back.
-    /// Returns when the broker knows.
+    /// Fetches the oldest message of a queue. Acknowledges it if `should_take` returns true, and
+    /// otherwise requeues it. Returns once the broker has processed the ack or nack.
     asio::awaitable<got> get(std::string_view queue,
                              std::function<bool(const delivery&)> should_take);
     asio::awaitable<broker_version> version();
@@ -70,7 +70,8 @@ class control_channel {
     void on_queue_limit(queue_reclaimer reclaim) { reclaim_ = std::move(reclaim); }
     const queue_reclaimer& reclaimer() const { return reclaim_; }
     /// A side channel that exceeds a limit closes the connection, and the unconfirmed messages are
-    /// sent twice. After this call, it tries for such a channel before its first message.
+    /// sent twice. After this call, a spare channel is opened before the first publish, to detect
+    /// such a limit early.
     void expect_side_channels() { must_try_side_channel_ = true; }
 
     /// True if the broker has stopped reading from the connection: a memory or disk alarm.
@@ -84,7 +85,7 @@ class control_channel {
     void release() { publisher_ = {}; }
     /// Closes the channel and its connection until they are needed again.
     asio::awaitable<void> disconnect();
-    /// The same for good, and without waiting.
+    /// Closes the channel and its connection permanently, without waiting for the broker.
     void close();
 
   private:
@@ -96,15 +97,16 @@ class control_channel {
     connection_pool& pool_;
     purpose use_;
     publisher publisher_;                         // null while there is no channel
-    std::weak_ptr<pooled_connection> connection_; // of that channel
-    std::uint64_t generation_ = 0;                // the same
+    std::weak_ptr<pooled_connection> connection_; // the connection of the channel
+    std::uint64_t generation_ = 0;                // changes with each new channel
     queue_reclaimer reclaim_;
-    std::chrono::steady_clock::time_point replaceable_at_; // from then on, a nack ends the channel
+    /// From this time on, a channel that has received a nack is replaced.
+    std::chrono::steady_clock::time_point replaceable_at_;
 
     async_mutex turns_;
     wake_up confirmed_;
     std::size_t publishing_count_ = 0;
-    bool has_nacked_ = false; // the present channel
+    bool has_nacked_ = false; // the current channel has received a nack
     bool lacks_channel_ = false;
     bool must_try_side_channel_ = false;
 };

@@ -24,13 +24,14 @@ class credential_store {
 
     bool has_file() const { return !path_.empty(); }
     const proto::credentials& accepted() const { return accepted_; }
-    /// The new credentials if there are any, and after each refusal the other ones.
+    /// Returns the new credentials if there are any. After each refusal, it alternates between the
+    /// old and the new credentials.
     const proto::credentials& for_login();
     /// True if new credentials should be tried now. Then for_login() returns them.
     bool start_trial(time_point now);
 
     void on_accepted(const proto::credentials& used);
-    /// Returns true if there are other ones to try.
+    /// Returns true if there are other credentials to try.
     bool on_refused(const proto::credentials& used, const error& refusal);
 
   private:

@@ -59,8 +59,8 @@ std::string_view without_code_name(std::string_view text) {
     return is_name ? text.substr(dash + 3) : text;
 }
 
-/// The name between `before` and `after`: in "no queue 'it's mine' in vhost '/'". It may hold
-/// quotes. If `after` is missing, it ends at the last one.
+/// The name between `before` and `after`: in "no queue 'it's mine' in vhost '/'". The name may
+/// contain quotes. If `after` is missing, the name ends at the last quote.
 std::string name_between(std::string_view text, std::string_view before,
                          std::string_view after = "' in vhost") {
     const std::size_t offset = text.find(before);
@@ -81,8 +81,8 @@ std::optional<std::uint64_t> number_after(std::string_view text, std::string_vie
     return value;
 }
 
-/// RabbitMQ 4 names the right: "write access to ...". For older ones we know what the tools do with
-/// exchanges and queues.
+/// RabbitMQ 4 names the right: "write access to ...". For older versions, the right is inferred
+/// from the method and from what the tools do with exchanges and queues.
 std::string_view refused_right(std::string_view words, method_id method) {
     for (const std::string_view right : {"configure", "write", "read"})
         if (words.starts_with(right))
@@ -96,7 +96,7 @@ std::string_view refused_right(std::string_view words, method_id method) {
     return method == spec::queue::declare::id ? "configure" : "read";
 }
 
-/// An error without a text is one of our own.
+/// A "not found" without a text was made by the tools themselves, and means a missing queue.
 refusal_kind classify(const close_reason& reason) {
     if (reason.code == reply_code::not_found && reason.text.empty() && !reason.by_peer)
         return refusal_kind::no_queue;

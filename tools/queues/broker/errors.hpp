@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-/// Classifies the broker's errors. No other file of the tools reads their texts. advice.hpp words
-/// them for users.
+/// Classifies the broker's errors. No other file of the tools reads their texts. advice.hpp turns
+/// the errors into messages for users.
 namespace taskwire::tools {
 
 enum class refusal_kind {
@@ -18,7 +18,7 @@ enum class refusal_kind {
     no_queue,
     no_exchange,
     no_vhost,
-    node_down, // of a queue, or it has no leader
+    node_down, // the queue's node is down, or the queue has no leader
     different_queue,
     exclusive_consumer,
     reserved_name,
@@ -27,18 +27,18 @@ enum class refusal_kind {
     no_vhost_permission,
     queue_limit,
     channel_limit,
-    consumer_limit, // of a channel
+    consumer_limit, // too many consumers on one channel
     connection_limit,
     ack_timeout,
     size_limit,
 };
 
-/// What an error says. A part that its text lacks is empty.
+/// The facts in an error's text. A member is empty if the text does not give it.
 struct refusal_details {
     refusal_kind kind = refusal_kind::unknown;
     std::string words = {}; // the text without the name of its code
-    /// Of a queue or an exchange; with no_permission "queue 'q' in vhost '/'", and with
-    /// channel_limit the node.
+    /// The name of the queue or exchange. For no_permission, it is the whole resource, such as
+    /// "queue 'q' in vhost '/'". For channel_limit, it is the node.
     std::string name = {};
     std::string owner = {};      // the vhost of a queue_limit, otherwise the user
     std::string permission = {}; // configure, write or read
@@ -51,8 +51,8 @@ error to_error(const close_reason& reason);
 
 /// True only if the broker says that there is no such queue or exchange.
 bool is_missing(const error& fault);
-/// True if nobody answers for a queue that may still be there. RabbitMQ reports a node that is down
-/// as "not found", too, so any "not found" with an unknown text counts.
+/// True if the queue is unavailable, but may still exist. RabbitMQ reports a node that is down as
+/// "not found", too, so any "not found" with an unknown text counts.
 bool is_away(const error& fault);
 /// True if the broker has closed a channel, and not its connection. Source: AMQP 0-9-1, 1.4.
 bool is_channel_error(const error& fault);
@@ -64,10 +64,11 @@ bool is_channel_limit(const error& fault);
 bool is_queue_limit(const error& fault);
 /// True if other credentials could succeed.
 bool is_login_refused(const error& fault);
-/// A basic.get that finds no leader closes the connection, and so fails the other queues' requests.
+/// True if the error is about a queue other than `own_queue`. A basic.get on a queue without a
+/// leader closes the connection, which also fails the requests about other queues.
 bool names_another_queue(const error& fault, const std::string& own_queue);
 
-/// The size of a message that the broker refused as too large; nothing if `text` tells of none.
+/// The size of a message that the broker refused as too large; nothing for any other `text`.
 std::optional<std::uint64_t> refused_size(std::string_view text);
 /// True if the message itself was refused, so that another try would end the same way.
 bool is_message_refused(const publish_outcome& outcome);
@@ -75,7 +76,8 @@ bool is_message_refused(const publish_outcome& outcome);
 /// `other` is a quorum queue, or a classic queue whose type the broker does not name.
 enum class queue_kind { classic, stream, other, unknown };
 
-/// From the refusal of a consumer with x-stream-offset and x-priority; see read_queue_kind.
+/// Derives the kind from the broker's refusal of a consumer with x-stream-offset and x-priority;
+/// see read_queue_kind.
 queue_kind parse_queue_kind(std::string_view refusal);
 
 /// The first property in which a declaration differs from the existing queue.

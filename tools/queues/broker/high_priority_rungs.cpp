@@ -16,8 +16,8 @@ bool is_lasting(const error& refusal) {
            refusal.code() == reply_code::precondition_failed || is_missing(refusal);
 }
 
-/// True if the queue is there as planned, or if an administrator has declared it for a user who may
-/// not.
+/// True if the queue exists as planned. If the user may not declare it, it only has to exist: an
+/// administrator may have declared it.
 template <class Connection>
 asio::awaitable<bool> find_or_declare(Connection& connection, planned_queue plan, bool may_create) {
     try {

@@ -15,8 +15,9 @@
 
 namespace taskwire::tools {
 
-/// Which rungs for tasks with a high priority (see retry_priority) a queue has. Where it has none,
-/// such tasks wait in the normal rung: because the broker needs no other, or else with a warning.
+/// Tracks which retry queues for high-priority tasks (see retry_priority) a work queue has. Without
+/// one, such tasks wait in the normal retry queue. That causes a warning, unless the broker's
+/// version needs no separate queue.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class high_priority_rungs {
@@ -24,16 +25,16 @@ class high_priority_rungs {
     high_priority_rungs(std::string queue, bool may_create, reporter& log)
         : queue_(std::move(queue)), may_create_(may_create), log_(log) {}
 
-    /// Finds or declares the rung for `time`, unless it is_prepared().
-    /// *Errors*: throws taskwire::error if the broker or the rung is unavailable.
+    /// Finds or declares the retry queue for `time`, unless it is_prepared().
+    /// *Errors*: throws taskwire::error if the broker or the retry queue is unavailable.
     asio::awaitable<void> prepare(client connection, std::chrono::milliseconds time);
     asio::awaitable<void> prepare(control_channel& control, std::chrono::milliseconds time);
 
     bool is_prepared(std::chrono::milliseconds time) const { return usable_.contains(time); }
-    /// The rung has been deleted.
+    /// Call this when the retry queue for `time` has been deleted.
     void forget(std::chrono::milliseconds time) { usable_.erase(time); }
 
-    /// Where a task with this priority waits for `time`.
+    /// Chooses the retry queue in which a task with this priority waits for `time`.
     retry_priority choose(std::chrono::milliseconds time,
                           std::optional<std::uint8_t> priority) const;
 

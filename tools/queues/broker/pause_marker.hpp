@@ -9,7 +9,7 @@
 /// *Errors*: these throw taskwire::error.
 namespace taskwire::tools {
 
-/// The broker logs a "no" as an error.
+/// If the queue is not paused, the broker logs the check as an error.
 asio::awaitable<bool> read_pause(side_channel channel, std::string queue);
 
 asio::awaitable<void> write_pause(control_channel& control, std::string queue, bool is_paused);

@@ -18,7 +18,7 @@ struct pooled_connection {
     connection plain = {};
     client recovering = {};
 
-    proto::credentials login = {}; // as the broker last got them
+    proto::credentials login = {}; // the credentials that were last sent to the broker
     bool is_lost = false;
     bool is_blocked = false; // by a memory or disk alarm
     bool has_publisher = false;

@@ -11,9 +11,10 @@
 namespace taskwire::tools {
 
 /// Asks for a queue's counts with a passive declare. `Channel` is anything with request(): a
-/// channel, consumer, publisher, client or control channel. The counts are not proven; see
-/// may_lack_leader. *Lifetimes*: `channel` must outlive the coroutine. *Errors*: throws
-/// taskwire::error. A refusal, such as 404, also closes the channel.
+/// channel, consumer, publisher, client or control channel. Counts of zero may be wrong; see
+/// may_lack_leader.
+/// *Lifetimes*: `channel` must outlive the coroutine. *Errors*: throws taskwire::error. A refusal,
+/// such as 404, also closes the channel.
 template <class Channel>
 asio::awaitable<queue_counts> read_queue_counts(Channel& channel, std::string queue) {
     const spec::queue::declare question{.queue = queue, .passive = true};

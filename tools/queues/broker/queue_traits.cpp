@@ -15,7 +15,8 @@ namespace {
 /// RabbitMQ compares about twenty arguments.
 constexpr int declaration_count_max = 30;
 
-/// The values to try for a property if the refusal does not show it. An empty one is "absent".
+/// The values to try for a property if the refusal does not show it. std::nullopt means that the
+/// queue lacks the property.
 std::vector<std::optional<std::string>> likely_values(const std::string& name) {
     if (name == "x-queue-type")
         return {"classic", "quorum"};
@@ -26,7 +27,7 @@ std::vector<std::optional<std::string>> likely_values(const std::string& name) {
     return {std::nullopt};
 }
 
-/// A declaration that approaches the existing queue.
+/// A declaration that is corrected step by step until it matches the existing queue.
 class declaration {
   public:
     explicit declaration(table arguments) : arguments_(std::move(arguments)) {}
@@ -74,8 +75,9 @@ class declaration {
             (name == "durable" ? is_durable_ : is_auto_delete_) = value == "true";
             return;
         }
-        // Then another program has declared the queue. Leaving out our other arguments saves
-        // refusals, among them the longest, which has the queue's name twice.
+        // A different dead-letter exchange means that another program has declared the queue.
+        // Leaving out our other arguments saves refusals, among them the longest, which has the
+        // queue's name twice.
         if (name == "x-dead-letter-exchange")
             arguments_.erase("x-dead-letter-routing-key")
                 .erase("x-dead-letter-strategy")

@@ -16,7 +16,7 @@ struct queue_inspection {
     queue_traits traits = {};
     table arguments = {}; // empty unless the traits are complete
     bool may_be_stream = true;
-    std::string obstacle = {}; // why the traits are incomplete; "" if it has only stopped early
+    std::string obstacle = {}; // why the traits are incomplete; "" if the search just stopped early
 };
 
 /// Finds out the traits of an existing queue. AMQP cannot ask for them, but a declaration that
@@ -29,7 +29,7 @@ struct queue_inspection {
 asio::awaitable<queue_inspection>
 inspect_queue(std::function<asio::awaitable<side_channel>()> open_channel, planned_queue expected,
               bool needs_all);
-/// The same on a control channel's channel, for all traits.
+/// Finds out all traits, and sends the declarations over the control channel.
 asio::awaitable<queue_inspection> inspect_queue(control_channel& control, planned_queue expected);
 
 } // namespace taskwire::tools

@@ -10,8 +10,9 @@
 /// The names of the queues that belong to a work queue. status_reader finds out which exist.
 namespace taskwire::tools {
 
-/// For finding the retry queues of an unknown --retry. The broker logs each question about a
-/// missing queue as an error, so there are not many. docs/operating.md lists them.
+/// Common delays, which are tried to find the retry queues if the workers' --retry is unknown. The
+/// broker logs each question about a missing queue as an error, so there are not many.
+/// docs/operating.md lists them.
 std::vector<std::chrono::milliseconds> round_delays();
 
 /// The retry queues that `queue` can have for these delays, the default ones and delayed tasks.

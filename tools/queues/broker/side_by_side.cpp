@@ -61,7 +61,8 @@ survey_side_by_side(control_channel& control, std::vector<std::string> queues, b
         const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
         const queue_answer answer = co_await survey(channel, name, needs_proof);
         const bool is_known = !std::holds_alternative<no_count>(answer);
-        if (is_known || std::chrono::steady_clock::now() >= timeout_at) // one timeout is enough
+        // A timeout is recorded, so that the caller does not wait for this queue again.
+        if (is_known || std::chrono::steady_clock::now() >= timeout_at)
             answers.emplace(name, answer);
         co_return is_known;
     };

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-/// A refused request costs its channel and two round trips, so many of them go over several
-/// channels at once. This is only a shortcut: it stops at the first error or limit, and the caller
-/// makes the remaining requests in turn.
+/// A refused request costs its channel and two round trips, so these functions spread many requests
+/// over several channels. This is only a shortcut: it stops at the first error or limit, and the
+/// caller makes the remaining requests in turn.
 namespace taskwire::tools {
 
-/// Fails by returning false or throwing taskwire::error.
+/// A request for one queue. It fails by returning false or throwing taskwire::error.
 using queue_request = std::function<asio::awaitable<bool>(side_channel, std::string)>;
 
 /// Returns true if the request has succeeded for all queues.
@@ -25,7 +25,8 @@ inline bool is_missing_in(const queue_answers& answers, const std::string& queue
     return answers.contains(queue) && std::holds_alternative<no_such_queue>(answers.at(queue));
 }
 
-/// See survey(). The result has only queues that were counted, are missing, or have timed out.
+/// Runs survey() for each queue. The result has only queues that were counted, are missing, or have
+/// timed out.
 asio::awaitable<queue_answers>
 survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof);
 

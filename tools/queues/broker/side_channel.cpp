@@ -12,7 +12,8 @@ bool refusal_may_overflow(std::string_view name, const connect_options& broker,
            std::ranges::any_of(names, [](unsigned char each) { return each >= 0x80; });
 }
 
-/// `passive_name`: the name in a passive declare, whose refusal is then known without its text.
+/// `passive_name` is the name in a passive declare, or "". If the text of its refusal has
+/// overflowed (see refusal_may_overflow), this throws the "not found" that the broker meant.
 void side_channel::rethrow(const error& fault, std::string_view passive_name) const {
     constexpr std::string_view not_found_text = "NOT_FOUND - no exchange '' in vhost ''";
     if (fault.code() == reply_code::internal_error && !passive_name.empty() &&

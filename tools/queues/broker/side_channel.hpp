@@ -37,9 +37,9 @@ class side_channel {
     asio::awaitable<reply<spec::queue::delete_>> request(spec::queue::delete_ method) const;
     /// Counts the ready messages with a basic.get, which goes through the leader's log. Without a
     /// leader there is no answer, or the broker closes the connection with 541. A message that it
-    /// brings is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
+    /// fetches is requeued, which counts as a failed delivery up to RabbitMQ 4.2.
     asio::awaitable<std::uint32_t> count_by_leader(std::string queue) const;
-    /// For a message that may get lost.
+    /// Publishes without reporting an outcome, so the message may get lost.
     asio::awaitable<void> publish(std::string_view queue, spec::basic::properties properties,
                                   std::string_view body) const;
 

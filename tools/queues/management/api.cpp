@@ -70,7 +70,7 @@ api_error status_error(const api_address& address, const http_response& response
     return error_at(address, status, check_url, exit_code::configuration);
 }
 
-/// Copying and printing a JSON value are recursive.
+/// The depth must be limited, because copying and printing a JSON value are recursive.
 bool is_deeper_than(const json& value, int depth) {
     return value.is_structured() &&
            (depth == 0 || std::any_of(value.begin(), value.end(), [depth](const json& each) {
@@ -240,7 +240,8 @@ api_error api::other_broker(const std::string& queue) const {
                     exit_code::configuration);
 }
 
-/// Staging and production have the same queues, but usually not the same cluster name.
+/// Checks that the API belongs to the broker's cluster. Staging and production have the same
+/// queues, but usually not the same cluster name.
 asio::awaitable<broker_version> api::identify() {
     if (version_)
         co_return *version_;
@@ -277,8 +278,8 @@ asio::awaitable<http_response> api::get(std::string path) {
     co_return response;
 }
 
-/// If the list changes between two pages, an item can slip from one to the other unseen. Then one
-/// request fetches the whole list.
+/// If the list changes between two pages, an item can slip from one to the other unseen. In that
+/// case, one request fetches the whole list.
 asio::awaitable<std::vector<queue_info>> api::list(std::string path, std::string prefix) {
     co_await identify();
     const std::string paged_path =

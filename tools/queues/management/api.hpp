@@ -49,9 +49,9 @@ class api {
     asio::awaitable<policy_set> policies();
     /// The vhost's limit `max-queues`, if it has one.
     asio::awaitable<std::optional<std::uint64_t>> queue_limit();
-    /// Each request checks the cluster's name, but two clusters can have the same. This creates a
-    /// temporary queue over AMQP, and throws unless the API lists it. Returns false if the broker
-    /// refuses that queue.
+    /// Each request checks the cluster's name, but two clusters can have the same name. This
+    /// creates a temporary queue over AMQP, and throws unless the API lists it. Returns false if
+    /// the broker refuses that queue.
     asio::awaitable<bool> prove_identity(control_channel& control, std::string work_queue);
 
     /// Makes the requests that are under way fail at once.

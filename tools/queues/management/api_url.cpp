@@ -28,7 +28,8 @@ uri parse_url(std::string_view text, std::string& path) {
         std::min(text.find_first_of("/?#", text.find("//") + 2), text.size());
     if (text.find('@', path_at) != std::string_view::npos)
         refuse("a '/', '?' or '#' in the user name or password must be written %2f, %3f or %23");
-    text = text.substr(0, text.find('#')); // as a browser shows the management UI
+    // A URL that was copied from the management UI has a fragment.
+    text = text.substr(0, text.find('#'));
     const std::size_t query_at = std::min(text.find('?'), text.size());
     const std::string as_amqp =
         fmt::format("amqp{}{}", text.substr(4, path_at - 4), text.substr(query_at));

@@ -22,7 +22,7 @@ struct api_address {
 /// Adds --api-url behind --url-file. Call it after add_shared_options().
 void add_api_option(command_table& table, std::string& url);
 
-/// Nothing if `url` is empty. What the URL does not give comes from `broker`.
+/// Returns nothing if `url` is empty. What the URL does not give comes from `broker`.
 /// *Errors*: throws usage_error, whose text never contains the password.
 std::optional<api_address> resolve_api(const std::string& url, const connect_options& broker);
 

@@ -35,11 +35,12 @@ bool suits_type(const policy& candidate, const std::string& type, broker_version
     return !has_any({"delivery-limit", "dead-letter-strategy"});
 }
 
-/// The policies of one kind that may be the matching one with the highest priority. Null is none.
+/// The user policies, or the operator policies, that may be the matching one with the highest
+/// priority. A null entry means that possibly no policy matches.
 std::vector<const policy*> candidates(const queue_info& queue, const policy_set& all,
                                       bool is_operator) {
     std::vector<const policy*> result;
-    std::optional<std::int64_t> highest; // of those that surely match
+    std::optional<std::int64_t> highest; // the priority of the best certain match
     for (const policy& each : all.policies) {
         if (each.is_operator != is_operator || !suits_type(each, queue.type, all.version))
             continue;

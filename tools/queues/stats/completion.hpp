@@ -8,7 +8,7 @@
 
 namespace taskwire::tools::stats {
 
-/// Why the queue may have tasks that its status does not show; "" if it shows all.
+/// Why the queue may have tasks that its status does not show; "" if the status shows all tasks.
 std::string why_uncertain(const queue_status& status);
 /// Why the queue's tasks will not start; "" if it has none, or if they will.
 std::string why_stalled(const queue_status& status);
@@ -18,11 +18,12 @@ std::string why_stalled(const queue_status& status);
 /// One empty sample proves nothing, because its counts are read one after another, and a task can
 /// move from a place that is read late to one that was read early. But a worker counts each task
 /// that it passes on. So the work is done when several samples in a row show no task, and the same
-/// workers with the same counters. The pauses between them cover the moves that the broker makes.
+/// workers with the same counters. The pauses between the samples give the broker time to finish
+/// its own moves between queues.
 class completion {
   public:
     void add(const std::vector<queue_status>& sample);
-    /// For a sample that could not be read.
+    /// Call this if a sample could not be read.
     void reset() { streak_ = 0; }
 
     /// True if the last sample showed no task.
@@ -35,7 +36,7 @@ class completion {
     static constexpr std::size_t streak_min = 3;
 
     std::string fingerprint_; // of the last sample
-    std::size_t streak_ = 0;  // of empty samples with that fingerprint
+    std::size_t streak_ = 0;  // consecutive empty samples with that fingerprint
 };
 
 } // namespace taskwire::tools::stats

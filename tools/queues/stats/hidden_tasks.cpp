@@ -24,7 +24,7 @@ void hidden_tasks::add(std::uint64_t missing, bool may_have_been_rejected, time_
 void hidden_tasks::add(const queue_status& sample, time_point now) {
     const count running = sample.total(&worker_report::running);
     if (sample.other_consumers() > 0U && sample.silent_workers == 0U)
-        believed_.reset(); // they finish tasks that nobody counts
+        believed_.reset(); // other consumers finish tasks without reporting a count
     if (!sample.ready || !sample.waiting || !sample.failed || !running)
         return;
     std::set<std::string> workers;

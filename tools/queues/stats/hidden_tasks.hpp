@@ -15,7 +15,8 @@ namespace taskwire::tools::stats {
 /// The broker shows them nowhere until it tries again.
 ///
 /// AMQP does not show a length limit either. So a due task that is missing counts as hidden if its
-/// queue had a backlog or was unavailable: until it is back, or `time_max` after that has ended.
+/// queue had a backlog or was unavailable. It stays hidden until it reappears, or until `time_max`
+/// after the backlog or outage has ended.
 class hidden_tasks {
   public:
     using time_point = std::chrono::steady_clock::time_point;
@@ -24,13 +25,13 @@ class hidden_tasks {
 
     /// `missing` tasks have come due, and have not been seen since.
     void add(std::uint64_t missing, bool may_have_been_rejected, time_point now);
-    /// For an observer that has only counts. The tasks of a queue, finished or not, add up to a
-    /// number that never shrinks, unless some are missing. The counts of a sample are read one
-    /// after another, so only a total that repeats is believed. Overdue tasks count as purged.
+    /// Derives the missing tasks from a queue's counts. The tasks of a queue, finished or not, add
+    /// up to a number that never shrinks, unless some are missing. The counts of a sample are read
+    /// one after another, so only a total that repeats is believed. Overdue tasks count as purged.
     void add(const queue_status& sample, time_point now);
 
     std::uint64_t size() const { return count_; }
-    /// True if the broker would have returned them by now.
+    /// True if the broker would have returned the hidden tasks to their queue by now.
     bool is_overdue(time_point now) const { return now >= hidden_until_; }
 
   private:
@@ -46,9 +47,10 @@ class hidden_tasks {
 
     std::set<std::string> workers_;
     balance last_;
-    std::size_t streak_ = 0; // of samples with that balance
+    std::size_t streak_ = 0; // consecutive samples with the balance last_
     std::optional<balance> believed_;
-    bool had_backlog_ = false; // at a change of the balance since then
+    /// True if the queue had a backlog when the balance changed, since believed_ was last set.
+    bool had_backlog_ = false;
     std::uint64_t count_ = 0;
     time_point hidden_until_;
 };

@@ -12,7 +12,7 @@
 
 namespace taskwire::tools::stats {
 
-/// Empty if it is unknown.
+/// A number of tasks, consumers or workers; empty if it is unknown.
 using count = std::optional<std::uint64_t>;
 /// The number of ready tasks, by the name of a queue.
 using queue_lengths = std::map<std::string, std::uint64_t>;
@@ -20,12 +20,13 @@ using queue_lengths = std::map<std::string, std::uint64_t>;
 enum class queue_state { available, missing, unavailable, forbidden };
 
 /// How much a status may cost the broker. A quorum queue whose leader is busy or missing reports
-/// zeros, and only basic.get tells the difference. But that can catch a task that is just arriving.
+/// zeros, and only basic.get tells the difference. But a basic.get can fetch a task that is just
+/// arriving.
 enum class rigor {
-    light,      // zeros are believed
-    usual,      // zeros are proven, unless workers are active
-    proven,     // all zeros are proven, and round delays are tried
-    exhaustive, // and what was missing before is checked again
+    light,      // counts of zero are not verified
+    usual,      // zeros are verified with basic.get, unless workers are active
+    proven,     // all zeros are verified, and the retry queues of round_delays() are tried
+    exhaustive, // like proven, and queues that were missing are checked again
 };
 
 /// The best source that the names of a queue's retry and lease queues have come from.
@@ -39,29 +40,29 @@ enum class name_source {
 /// Whether all workers that take part in roll calls listen where the questions went.
 enum class roll_call_coverage {
     complete,
-    moving,  // a node has just stopped or returned, and some may still be changing queues
-    unknown, // a node does not answer, and some may not have noticed
+    moving,  // a node has just stopped or returned, and some workers may still be changing queues
+    unknown, // a node does not answer, and some workers may not have noticed
 };
 
 /// A queue and its workers at one moment. All views of a queue are made from this.
 struct queue_status {
     std::string queue;
     queue_state state = queue_state::available;
-    std::optional<advice> problem = {}; // unless it is available
+    std::optional<advice> problem = {}; // set unless the queue is available
 
     count ready = {};
     count waiting = {}; // for a retry, a delay, or the end of a lost lease
     count failed = {};
     count consumers = {};
     std::optional<bool> is_paused = {};
-    queue_lengths retry_queues = {};  // those that exist
-    queue_lengths failed_queues = {}; // the same
+    queue_lengths retry_queues = {};  // only those that exist
+    queue_lengths failed_queues = {}; // only those that exist
     name_source names = name_source::workers;
 
     std::vector<worker_report> workers = {};
-    count silent_workers = {};           // they take part in roll calls, but have not answered
+    count silent_workers = {};           // workers that listen, but have not answered
     std::vector<std::string> notes = {}; // why something is unknown
-    bool is_partial = false;             // nobody has asked for `waiting` and `failed`
+    bool is_partial = false;             // `waiting` and `failed` were not counted
 
     std::string roll_call_queue = {};
     roll_call_coverage coverage = roll_call_coverage::complete;
@@ -76,11 +77,11 @@ struct queue_status {
     bool is_complete() const { return names == name_source::listing; }
     /// True if `waiting` may well be too low, because no worker has named its queues.
     bool is_lower_bound() const { return waiting && names < name_source::workers; }
-    /// True if waiting will probably not help.
+    /// True if the queue is missing or forbidden, which waiting will probably not change.
     bool is_mistaken() const {
         return state == queue_state::missing || state == queue_state::forbidden;
     }
-    /// Over the workers that have answered.
+    /// Adds up a field over the workers that have answered.
     std::uint64_t sum(std::uint64_t worker_report::* field) const {
         std::uint64_t result = 0;
         for (const worker_report& each : workers)
@@ -95,7 +96,7 @@ struct queue_status {
     std::uint64_t unexplained_count() const {
         return other_consumers().value_or(0) + silent_workers.value_or(0);
     }
-    /// A sum, unless somebody who has not answered may add to it.
+    /// Like sum(), but unknown if a worker or consumer that has not answered may add to it.
     count total(std::uint64_t worker_report::* field) const {
         return other_consumers() == 0U && silent_workers == 0U ? count(sum(field)) : std::nullopt;
     }

@@ -18,7 +18,7 @@ class refusal_cache {
     static error not_found() { return error(failure{make_error_code(reply_code::not_found)}); }
 
     void add(const std::string& name, const error& refusal, time_point now);
-    /// Null if the broker should be asked.
+    /// Returns the cached refusal, or null if the broker should be asked.
     const error* find(const std::string& name, time_point now) const;
     /// Notes a sign that the answer has changed. Each false sign doubles the time until the next
     /// one takes effect. Returns false if there is no such entry.

@@ -14,9 +14,9 @@ namespace {
 /// RabbitMQ 4 does not refuse a request to a queue on a crashed node, but holds it for a minute.
 /// After this time the standby queue is tried; the workers have moved there by then.
 constexpr std::chrono::seconds silence_time_min{3};
-/// For the workers to change queues. That takes them a few requests.
+/// The time that workers get to switch to or from the standby queue, which takes a few requests.
 constexpr std::chrono::seconds moving_time = connection_pool::answer_time_max;
-/// The broker logs an error for each of the two queues.
+/// Checks that find no listener are spaced out: the broker logs an error for both queues each time.
 constexpr std::chrono::seconds empty_check_interval{5};
 
 bool is_silence(const std::optional<error>& outage) {
@@ -94,8 +94,9 @@ asio::awaitable<roll_call_site> roll_call_locator::ask_standby_queue(std::string
     co_return site;
 }
 
-/// The broker cancels all consumers of a queue that it refuses. But a silent queue may be on a node
-/// that is frozen, and its consumers learn of that only after a minute.
+/// If the broker reports a queue as unavailable, it has cancelled all its consumers. But a queue
+/// that does not answer may be on a frozen node, and its consumers learn of that only after a
+/// minute.
 roll_call_coverage roll_call_locator::coverage_of(const std::string& queue) const {
     const record& known = records_.at(queue);
     if (is_silence(known.outage))

@@ -11,7 +11,7 @@
 
 namespace taskwire::tools::stats {
 
-/// Where the workers of a queue take questions.
+/// The queue from which the workers of a work queue consume roll-call questions.
 struct roll_call_site {
     std::string address;
     std::optional<std::size_t> listener_count = {}; // empty if there is no queue at the address
@@ -30,12 +30,14 @@ struct roll_call_site {
 /// *Thread safety*: none; everything on the strand.
 class roll_call_locator {
   public:
-    /// `answer_time`: how long the workers may take. A queue gets at least as long.
+    /// `answer_time` is how long the workers may take to answer. The broker gets at least as long
+    /// to answer a request about the roll-call queue.
     explicit roll_call_locator(control_channel& control,
                                std::chrono::milliseconds answer_time = {});
 
-    /// During an outage, a light `effort` may repeat a recent result without listeners, and a
-    /// proven one asks the usual queue even if the standby queue has listeners.
+    /// `effort` matters while the usual queue is unavailable. With rigor::light, a recent result
+    /// without listeners may be reused. From rigor::proven on, the usual queue is asked even if the
+    /// standby queue has listeners.
     /// *Errors*: throws taskwire::error.
     asio::awaitable<roll_call_site> locate(std::string queue, rigor effort = rigor::usual);
 
@@ -44,12 +46,13 @@ class roll_call_locator {
 
     /// What is known about the usual queue of one roll call.
     struct record {
-        std::optional<error> outage;   // its last answer, if it is unavailable
+        std::optional<error> outage;   // the last error, while the queue is unavailable
         clock::time_point changed_at;  // when an outage has started or ended
-        clock::time_point empty_until; // the standby queue is believed to have no listener
+        clock::time_point empty_until; // until then, assume no listener on the standby queue
     };
 
-    /// These update the record. The first returns nothing if the usual queue is unavailable.
+    /// Both functions update the queue's record. The first returns nothing if the usual queue is
+    /// unavailable.
     asio::awaitable<std::optional<roll_call_site>> ask_usual_queue(std::string queue,
                                                                    std::chrono::milliseconds limit);
     asio::awaitable<roll_call_site> ask_standby_queue(std::string queue);

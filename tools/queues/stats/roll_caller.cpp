@@ -9,7 +9,8 @@ namespace taskwire::tools::stats {
 namespace {
 
 constexpr int round_count_max = 5;
-/// The broker keeps a blocked connection after its close, so a short command must not block two.
+/// Roll calls pause this long after an alarm. The broker keeps a blocked connection even after the
+/// client has closed it, so a short-lived command must not get a second one blocked.
 constexpr std::chrono::seconds alarm_pause{10};
 
 bool is_complete(const roll_call& call) {
@@ -18,8 +19,9 @@ bool is_complete(const roll_call& call) {
 
 } // namespace
 
-/// The broker deals the questions to the listeners in turn, so each gets one. If another asker's
-/// questions come in between, some get two and some none; then it asks again.
+/// The broker delivers the questions to the listeners round-robin, so each listener gets one. If
+/// another client's questions come in between, some listeners get two and some none. The roll call
+/// is then repeated.
 asio::awaitable<void> roll_caller::ask(std::span<roll_call> calls,
                                        std::chrono::milliseconds time_max) {
     if (std::ranges::all_of(calls, is_complete) || std::chrono::steady_clock::now() < silent_until_)

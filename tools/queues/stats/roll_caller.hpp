@@ -18,7 +18,7 @@ namespace taskwire::tools::stats {
 /// The roll call of one queue.
 struct roll_call {
     std::string address;            // the queue from which its workers take questions
-    std::size_t listener_count = 0; // its consumers
+    std::size_t listener_count = 0; // the consumers of that queue
     std::string question = make_question(std::nullopt);
     roll_call_coverage coverage = roll_call_coverage::complete;
 
@@ -27,7 +27,8 @@ struct roll_call {
     bool is_unroutable = false;        // there is no queue at the address
 };
 
-/// Asks workers. It uses the control connection, until an alarm has blocked that once.
+/// Sends roll calls to workers, and collects the answers. It uses the control connection at first,
+/// and a separate connection once an alarm has blocked the control connection.
 /// *Lifetimes*: it must outlive its coroutines; the pool is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class roll_caller {
@@ -38,9 +39,9 @@ class roll_caller {
     asio::awaitable<void> ask(std::span<roll_call> calls, std::chrono::milliseconds time_max);
     /// True if an alarm has blocked the last roll call.
     bool was_blocked() const { return was_blocked_; }
-    /// Until the next roll call.
+    /// Closes the roll call's channel and its own connection until the next roll call.
     asio::awaitable<void> disconnect();
-    /// For good, and without waiting.
+    /// Closes the roll call's channel and its own connection permanently, without waiting.
     void close();
 
   private:
@@ -51,7 +52,7 @@ class roll_caller {
     purpose use_ = purpose::control;
     rpc_client rpc_;
     wake_up answered_;
-    std::size_t open_count_ = 0; // of questions
+    std::size_t open_count_ = 0; // questions that await an answer
     std::chrono::steady_clock::time_point silent_until_ = {};
     bool was_blocked_ = false;
 };

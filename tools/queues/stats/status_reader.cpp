@@ -56,7 +56,7 @@ asio::awaitable<std::vector<queue_status>> status_reader::read(std::vector<std::
     if (effort >= rigor::proven || clock::now() >= listing_due_)
         co_await update_listing();
     if (reads_all) {
-        effort = rigor::light; // a proof could take a message of another application
+        effort = rigor::light; // basic.get could fetch another application's message
         queues = co_await find_all_queues();
     }
     std::vector<queue_status> result(queues.size());
@@ -126,7 +126,7 @@ asio::awaitable<void> status_reader::update_listing() {
     listing_due_ = clock::now() + listing_interval;
 }
 
-/// Also asks ahead for their counts, if there are many.
+/// Returns all work queues in the listing. If there are many, it reads their counts in parallel.
 asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
     constexpr std::size_t many = 20;
     const std::vector<std::string> result = listing_.work_queues();
@@ -143,7 +143,8 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
     co_return result;
 }
 
-/// The listing of another broker would hide all retries of a queue that exists here.
+/// Throws if the API does not list a queue that exists. The API then belongs to another broker, and
+/// its listing would hide all retry queues.
 asio::awaitable<void> status_reader::require_listed(std::string queue) {
     if (listing_.lacks_queue(queue)) // it may be new
         co_await update_listing();
@@ -156,7 +157,8 @@ asio::awaitable<void> status_reader::require_listed(std::string queue) {
 asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
     const std::string marker = pause_marker_of(status.queue);
     std::optional<error> refusal;
-    if (listing_.lacks_exchange(marker) && status.workers.empty()) { // workers have newer facts
+    // Once workers have answered, the broker is asked, because the listing may be out of date.
+    if (listing_.lacks_exchange(marker) && status.workers.empty()) {
         refusal.emplace(refusal_cache::not_found());
     } else if (const error* known = refusals_.find(marker, clock::now())) {
         refusal.emplace(*known);
@@ -179,9 +181,9 @@ asio::awaitable<void> status_reader::read_pause_of(queue_status& status) {
         status.add_note("cannot check for a pause: " + advise_on(*refusal, status.queue).problem);
 }
 
-/// The broker counts consumers at another moment than the workers do. Meanwhile workers start and
-/// stop, and a quorum queue counts each fetched task as a consumer. So a new difference is believed
-/// only if it lasts.
+/// The broker's count of consumers and the workers' answers are taken at different moments.
+/// Meanwhile workers start and stop, and a quorum queue counts each fetched task as a consumer. So
+/// the roll call is repeated, and a new mismatch is reported only if it lasts.
 asio::awaitable<void> status_reader::find_workers(std::vector<queue_status*> queues, rigor effort) {
     queues = co_await call_roll(queues, effort);
     for (const queue_status* each : queues) // a new consumer may be the first worker

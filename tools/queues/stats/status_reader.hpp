@@ -18,15 +18,19 @@
 namespace taskwire::tools::stats {
 
 struct reader_options {
-    retry_delays retries;                         // besides those that the workers report
+    retry_delays retries;                         // in addition to the workers' delays
     std::string failed_queue = {};                // "": QUEUE.failed
-    std::chrono::milliseconds answer_time{1'000}; // of the workers
-    std::string api_url = {};                     // with it, no names are guessed
-    bool counts_leftovers = false;                // the failed and retry queues of a missing queue
-    bool follows_workers = false;                 // also counts the failed queues that they report
-    bool tries_round_delays = false;              // whatever the rigor
-    /// May change a status that has only its workers and ready tasks. If it returns false, the
-    /// other queues are not counted: the broker logs an error for each one that is missing.
+    std::chrono::milliseconds answer_time{1'000}; // how long workers may take to answer
+    std::string api_url = {};                     // if set, no queue names are guessed
+    /// Count the failed and retry queues even if the work queue is missing.
+    bool counts_leftovers = false;
+    /// Also count the failed queues that the workers report.
+    bool follows_workers = false;
+    /// Try the retry queues of round_delays() at every rigor.
+    bool tries_round_delays = false;
+    /// Gets each status once its workers and ready tasks are known, and may change it. If it
+    /// returns false, the other queues are not counted: the broker logs an error for each one that
+    /// is missing.
     std::function<bool(queue_status&)> after_roll_call = {};
 };
 
@@ -52,7 +56,7 @@ class status_reader {
     bool was_blocked() const { return caller_.was_blocked(); }
     /// Closes its connections until the next read.
     asio::awaitable<void> rest();
-    /// For good, and without waiting.
+    /// Closes its connections permanently, without waiting for the broker.
     void close();
 
     control_channel& connection() { return control_; }
@@ -66,8 +70,8 @@ class status_reader {
 
     /// What earlier reads of a queue have found.
     struct history {
-        std::set<std::string>
-            timer_queues; // for retries and leases; also of workers that have left
+        /// The retry and lease queues, including those of workers that have left.
+        std::set<std::string> timer_queues;
         std::set<std::string> failed_queues;
         name_source names = name_source::options;
         clock::time_point roll_call_due; // when to look for a missing roll-call queue again
@@ -96,7 +100,7 @@ class status_reader {
                                      queue_status& status, queue_lengths& found);
     /// `needs_proof`: a zero counts only if the queue's leader confirms it.
     asio::awaitable<queue_answer> ask_for(std::string queue, bool needs_proof);
-    /// Gets answers for the next ask_for() of each queue that may be missing.
+    /// Asks in parallel about the queues that may be missing, and keeps the answers for ask_for().
     asio::awaitable<void> ask_ahead(std::set<std::string> queues, bool needs_proof);
     bool is_known_as_missing(const std::string& name) const;
     advice advise_on(const error& fault, const std::string& queue) const;
@@ -108,11 +112,11 @@ class status_reader {
     refusal_cache refusals_;
     std::map<std::string, history> histories_;
     std::set<std::string> seen_queues_;
-    queue_answers answers_; // of ask_ahead()
+    queue_answers answers_; // filled by ask_ahead()
     broker_version version_;
 
     std::optional<management::api> api_;
-    std::vector<std::string> prefixes_; // of the names to list
+    std::vector<std::string> prefixes_; // the API lists only names with these prefixes
     vhost_listing listing_;
     clock::time_point listing_due_;
 };

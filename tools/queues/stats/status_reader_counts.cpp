@@ -12,6 +12,7 @@ namespace taskwire::tools::stats {
 
 namespace {
 
+/// True if the workers' reports show that the queue has a leader, so that its counts need no check.
 /// Workers that poll a queue would notice if it had no leader.
 bool is_vouched_for(const queue_status& status) {
     return !status.workers.empty() &&
@@ -136,7 +137,7 @@ asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, boo
         if (is_known_as_missing(name) || answers_.contains(name))
             continue;
         if (refusals_.find(name, clock::now()) != nullptr)
-            co_return; // it is forbidden, and so are probably the others
+            co_return; // this queue is forbidden, so the others probably are, too
         if (!seen_queues_.contains(name))
             unknown.push_back(name);
     }
@@ -175,7 +176,8 @@ asio::awaitable<queue_answer> status_reader::ask_for(std::string queue, bool nee
 }
 
 bool status_reader::is_known_as_missing(const std::string& name) const {
-    if (listing_.lacks_queue(name) && !histories_.contains(name)) // AMQP decides on work queues
+    // A work queue is always checked over AMQP, even if the listing lacks it.
+    if (listing_.lacks_queue(name) && !histories_.contains(name))
         return true;
     const error* const known = refusals_.find(name, clock::now());
     return known != nullptr && known->code() == reply_code::not_found;

@@ -32,7 +32,7 @@ std::string spell_state(const queue_status& status) {
     return !status.is_paused ? "?" : *status.is_paused ? "paused" : "active";
 }
 
-/// Of a number that those who have not answered may raise.
+/// Formats a count that is only a lower bound if some workers or consumers have not answered.
 std::string spell_least(std::uint64_t known, bool is_exact) {
     return is_exact ? grouped(known) : known == 0 ? "?" : grouped(known) + "+";
 }

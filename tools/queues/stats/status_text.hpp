@@ -11,21 +11,21 @@
 /// The output of `status`, as pure functions.
 namespace taskwire::tools::stats {
 
-/// For consumers that no worker accounts for. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
+/// A hint about consumers that no worker accounts for. Source: RabbitMQ 4.3.5, rabbit_fifo.erl,
 /// query_stat/1.
 inline constexpr std::string_view dead_node_hint =
     "if a cluster node has died, its consumers count until you start that node, or remove it with "
     "rabbitmqctl forget_cluster_node";
 
-/// "?" if it is unknown.
+/// Formats a count; "?" if it is unknown.
 std::string spell_count(count number);
 
 /// The headings, and a row for each queue. A count that is only a lower bound ends in +.
 std::vector<text_row> queue_rows(const std::vector<queue_status>& queues);
 inline constexpr std::string_view queue_alignments = "<>>>>><";
 
-/// Below a line of headings; none if no worker has answered. With several queues, each names its
-/// own.
+/// A line of headings, and a line for each worker; empty if no worker has answered. With several
+/// queues, each line starts with the worker's queue.
 std::vector<std::string> worker_lines(const std::vector<queue_status>& queues);
 
 /// Sentences about who has not answered, and why counts are unknown.
@@ -39,7 +39,7 @@ std::string describe_held_tasks(const queue_status& status);
 
 std::string render_text(const std::vector<queue_status>& queues);
 
-/// One line.
+/// The status as one line of JSON.
 std::string render_json(const queue_status& status);
 
 /// "1 task", "2 tasks"

@@ -10,7 +10,8 @@ namespace taskwire::tools::stats {
 
 namespace {
 
-/// Another application may have a `mails.retry.3`, too. Ours returns its tasks to `mails`.
+/// Like owner_of(), but another application may have a queue `mails.retry.3`, too. A retry or lease
+/// queue is ours only if it dead-letters to `mails`.
 std::string listed_owner_of(const management::queue_info& queue) {
     const std::string owner = owner_of(queue.name);
     const auto target = queue.arguments.find("x-dead-letter-routing-key");

@@ -23,7 +23,7 @@ class vhost_listing {
     bool lacks_exchange(const std::string& name) const {
         return !exchanges_.contains(name) && covers(name);
     }
-    /// Its retry and lease queues.
+    /// The retry and lease queues of `queue`.
     std::set<std::string> timer_queues_of(const std::string& queue) const;
     /// The queues that are not part of another queue, a shared limit, or a client's connection.
     std::vector<std::string> work_queues() const;

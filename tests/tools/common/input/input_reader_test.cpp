@@ -14,7 +14,8 @@ namespace taskwire::tools {
 
 namespace {
 
-/// The bodies, each on a line; in place of a refused one, `LINE: fault`; at the end, any fault.
+/// Returns one line for each record: its body, or `LINE: fault` if it is refused. A fault that ends
+/// the input comes last.
 std::string read_in_pieces(const input_options& options, std::string_view text, std::size_t size,
                            std::string& warnings) {
     input_reader reader(options);

@@ -7,7 +7,8 @@
 
 namespace {
 
-/// The output, with the answer in it as [STATUS|MESSAGE]. Checks that no cut of the stream matters.
+/// The output, with the answer in it as [STATUS|MESSAGE]. Checks that the result is the same
+/// however the stream is split.
 std::string scan_for_t1(std::string_view stream) {
     std::string first;
     for (std::size_t size = stream.size(); size > 0; size /= 2) {
