@@ -10,14 +10,14 @@ namespace taskwire::tools::worker {
 /// When a request can block or close its connection.
 enum class request_risk {
     none,
-    alarm,          // a publish
-    without_leader, // a basic.get
+    alarm,          // the request publishes, so a broker alarm can block it
+    without_leader, // a basic.get, which can close it if the queue has no leader
     always,         // see refusal_may_overflow
 };
 
-/// The pool of a worker. RabbitMQ closes a connection that exceeds a limit on channels, so services
-/// open none on the main connection while a task is running, unless the control connection is
-/// unusable. *Lifetimes*: the scheduler is borrowed.
+/// The connection pool of a worker. RabbitMQ closes a connection that exceeds a limit on channels,
+/// so services open none on the main connection while a task is running, unless the control
+/// connection is unusable. *Lifetimes*: the scheduler is borrowed.
 class connections : public connection_pool {
   public:
     connections(const strand& executor, const connect_options& target,

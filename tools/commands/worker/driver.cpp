@@ -26,7 +26,7 @@ constexpr std::chrono::seconds fetch_end_time_max{5};
 
 /// RabbitMQ closes a connection that reads nothing for 30 s.
 constexpr std::chrono::seconds space_wait_max{10};
-/// What a connection may read ahead meanwhile.
+/// How much a connection may read ahead while the worker waits for buffer space.
 constexpr std::size_t read_ahead_bytes_max = std::size_t{1} << 20U;
 
 /// A consumer's channel becomes free only when its task has ended.
@@ -172,7 +172,8 @@ asio::awaitable<void> driver::close_runner(std::function<bool()> is_hurried) {
     }
 }
 
-/// The scheduler does not wait for a slow fetch, but that can still hold acknowledgements back.
+/// The scheduler does not wait for a slow fetch, but such a fetch can still hold back
+/// acknowledgements.
 asio::awaitable<bool> driver::collect_receipts() {
     co_await await_change([this] { return !acks_.holds_any(); }, fetch_end_time_max);
     if (acks_.holds_any())
@@ -249,7 +250,7 @@ asio::awaitable<void> driver::lend_channel(std::function<asio::awaitable<void>()
     }
     is_lending_ = false;
     call(&scheduler::lend_channel, false);
-    co_await pool_.await_closed_channels(); // the consumers get them before anybody else
+    co_await pool_.await_closed_channels(); // the consumers get the free channels first
 }
 
 void driver::free_channels() {
@@ -258,7 +259,8 @@ void driver::free_channels() {
     call(&scheduler::free_spared_channel);
 }
 
-/// Waits until the condition holds after some actions, but not for longer than `time_max`.
+/// Waits until the condition holds, for `time_max` at most. It is checked after each
+/// execute_actions().
 asio::awaitable<void> driver::await_change(std::function<bool()> condition,
                                            std::chrono::milliseconds time_max) {
     const auto end = clock::now() + time_max;
@@ -269,7 +271,7 @@ asio::awaitable<void> driver::await_change(std::function<bool()> condition,
     }
 }
 
-// --- what happens
+// --- events
 
 void driver::on_delivery(const scheduling::origin& origin, delivery_source source,
                          delivery&& next) {
@@ -329,7 +331,7 @@ void driver::on_consumer_failed(const scheduling::origin& origin, const error& r
     report_.on_consumer_failed(origin.queue, reason);
     if (is_channel_error(reason))
         receipts_.forget(origin);
-    if (reason.code() != errc::consumer_cancelled) // that leaves the channel open
+    if (reason.code() != errc::consumer_cancelled) // a cancel leaves the channel open
         scheduler_.on_channel_lost(origin, scheduling::channel_loss::broken, clock::now());
     execute_actions();
 }

@@ -22,28 +22,29 @@
 
 namespace taskwire::tools::worker {
 
-/// Connects the scheduler to the world: it reports what happens on the channels and in the runner,
-/// and executes the scheduler's actions. It decides nothing about tasks.
+/// Connects the scheduler to the broker and the runner: it reports what happens on the channels and
+/// in the runner, and executes the scheduler's actions. It decides nothing about tasks.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class driver {
   public:
-    /// The first argument is the number of a queue.
+    /// In each handler, the first argument is the number of a queue.
     struct handlers {
-        /// The scheduler has had an input, and its actions are executed.
+        /// Called after each input to the scheduler, once its actions have been executed.
         std::function<void()> on_scheduled;
         /// The scheduler is idle, and its state may have changed.
         std::function<void()> on_idle;
-        /// Before the scheduler gets it.
+        /// Called before the scheduler gets the delivery.
         std::function<void(std::size_t, const scheduling::task_facts&)> on_delivery;
         /// The broker has taken tasks back; `task_id` is "" if none was running.
         std::function<void(std::size_t, const error&, const std::string& task_id)> on_taken_back;
-        /// A consumer keeps trying meanwhile, and reports each try.
+        /// Called for each failed attempt to consume from an unavailable queue.
         std::function<void(std::size_t, const error&)> on_unavailable;
         std::function<void(std::size_t)> on_available;
         std::function<void(std::size_t, const error&)> on_consumer_failed;
         std::function<void(std::size_t, const error&)> on_fetch_failed;
-        /// A lease cancels its task's consumer, if the queue's traits allow that.
+        /// Reads the queue's remaining traits, which decide whether a lease may cancel the consumer
+        /// of its task.
         std::function<asio::awaitable<void>(std::size_t)> complete_traits;
     };
 
@@ -57,7 +58,8 @@ class driver {
     /// Registers the consumers that the scheduler wants at first, without taking deliveries yet.
     /// Safe to repeat. *Errors*: throws taskwire::error.
     asio::awaitable<void> open_consumers();
-    /// Until now it has only noted the scheduler's wishes.
+    /// Starts the runner and the consumers. Before this call, the driver only records the
+    /// scheduler's subscriptions.
     void start();
 
     const scheduling::scheduler& tasks() const { return scheduler_; }
@@ -74,24 +76,25 @@ class driver {
     /// Kills the running commands at once, and reports nothing.
     void kill();
     bool is_lending() const { return is_lending_; }
-    /// Runs `operation` while a consumer's channel is closed for it, because the user may open no
-    /// further one. The worker takes no task meanwhile. Does not run it during a drain.
+    /// Closes a consumer's channel and runs `operation`, for when the broker allows no further
+    /// channel. The worker takes no task meanwhile. During a drain, `operation` is skipped.
     asio::awaitable<void> lend_channel(std::function<asio::awaitable<void>()> operation);
-    /// The last resort at a limit on channels: gives up those of consumers that are not wanted.
+    /// The last resort at a channel limit: releases the channels of consumers that the scheduler no
+    /// longer wants.
     void free_channels();
 
     const any_runner& task_runner() const { return runner_; }
-    /// Those that are running or about to.
+    /// The queue's consumers that are running or about to start.
     std::vector<const queue_consumer*> consumers(std::size_t queue) const;
-    /// Those that the broker has registered.
+    /// How many of this worker's consumers the broker has registered on the queue.
     std::size_t consumer_count(std::size_t queue) const;
-    /// Those that the broker counts besides. A quorum queue counts a cancelled consumer, and each
-    /// basic.get, until their tasks are settled.
+    /// How many further consumers the broker counts for this worker. A quorum queue counts a
+    /// cancelled consumer, and each basic.get, until their tasks are settled.
     std::size_t lingering_consumer_count(std::size_t queue) const;
     ack_receipts& receipts() { return receipts_; }
     /// Returns false if an acknowledgement may be lost. A further task can arrive meanwhile.
     asio::awaitable<bool> collect_receipts();
-    /// Awaits the end of what the runner keeps between runs. No run may be left.
+    /// Waits until the runner's long-lived children have exited. All runs must have ended.
     asio::awaitable<void> close_runner(std::function<bool()> is_hurried);
     /// Closes the channels, after all acknowledgements.
     asio::awaitable<void> close();
@@ -103,7 +106,7 @@ class driver {
   private:
     using clock = std::chrono::steady_clock;
 
-    // driver.cpp: what happens
+    // driver.cpp: events from the broker and the runner
     runner_context with_handlers(runner_context context);
     delivery_sink make_sink();
     queue_consumer& consumer_for(const scheduling::action::subscribe& request);
@@ -158,7 +161,7 @@ class driver {
     std::vector<cancellations> cancellations_{queues_.size()}; // by queue
     std::vector<const held_delivery*> run_tasks_;              // kept for its capacity
     alarm_clock alarm_;
-    std::vector<std::shared_ptr<wake_up>> waiters_; // for the next actions
+    std::vector<std::shared_ptr<wake_up>> waiters_; // woken after each execute_actions()
     bool is_lending_ = false;
     bool is_started_ = false;
     bool is_executing_ = false;

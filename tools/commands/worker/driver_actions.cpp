@@ -14,7 +14,8 @@ namespace taskwire::tools::worker {
 using scheduling::scheduler;
 namespace action = scheduling::action;
 
-/// An action may cause an input, and that further actions.
+/// Executing an action can call the scheduler, and so re-enter this function. The outermost call
+/// executes all actions.
 void driver::execute_actions() {
     if (std::exchange(is_executing_, true))
         return;
@@ -24,7 +25,7 @@ void driver::execute_actions() {
         std::visit([this](const auto& each) { execute(each); }, *next);
     }
     is_executing_ = false;
-    // Tasks that are handed back at the end share one acknowledgement, because a channel that
+    // Tasks that are handed back during a drain share one acknowledgement, because a channel that
     // closes may lose all but the first 32. Source: RabbitMQ, rabbit_fifo_client.erl, settle/3.
     if (!scheduler_.is_draining() || !scheduler_.awaits_any_confirm() || acks_.has_urgent())
         acks_.flush();
@@ -80,14 +81,15 @@ void driver::execute(const action::drain& /*request*/) {
     if_long_lived(runner_, [](auto& each) { each.drain(); });
 }
 
-// --- running them
+// --- running tasks
 
 void driver::execute(const action::run& request) {
     run_tasks_.assign(1, &held_.at(request.task));
     for (const scheduling::delivery_number each : request.batch)
         run_tasks_.push_back(&held_.at(each));
     const std::size_t other_bytes = held_.bytes() - run_tasks_.front()->message->size();
-    if (traits_.buffer_limit && other_bytes >= *traits_.buffer_limit) { // it could not wait longer
+    // The buffer is over its limit, because the consumer could not wait for space any longer.
+    if (traits_.buffer_limit && other_bytes >= *traits_.buffer_limit) {
         return scheduler_.on_runs_ended({&request.slot, 1},
                                         {.status = scheduling::run_status::not_now}, clock::now());
     }
@@ -99,7 +101,7 @@ void driver::execute(const action::terminate& request) {
     std::visit([&](auto& each) { each.terminate(request.slot); }, runner_);
 }
 
-// --- ending them
+// --- finishing tasks
 
 void driver::execute(const action::publish& request) {
     const held_delivery& task = held_.at(request.task);

@@ -13,17 +13,17 @@ struct stop_limits {
     std::optional<std::chrono::milliseconds> max_time = {};
     std::optional<std::chrono::milliseconds> drain_timeout = {};
     std::chrono::milliseconds kill_after{0};
-    /// For handing tasks back and closing the connections. That takes less than half as long, even
-    /// if the broker does not answer.
+    /// The time allowed for handing tasks back and closing the connections. That takes less than
+    /// half as long, even if the broker does not answer.
     std::chrono::milliseconds cleanup_time{60'000};
-    /// After the third signal, when the worker only has to exit.
+    /// The time allowed after the third signal, when the worker only has to exit.
     std::chrono::milliseconds exit_time{5'000};
 };
 
 /// The few facts about a stopping worker that tell whether it may still wait.
 struct stop_progress {
     int signal_count = 0;
-    bool is_aborted = false; // it terminates its commands without a second signal
+    bool is_aborted = false; // the worker terminates its commands without a second signal
     std::size_t running_commands = 0;
     std::uint64_t stdout_bytes = 0; // written so far
     std::uint64_t confirm_count = 0;

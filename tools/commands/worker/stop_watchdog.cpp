@@ -23,7 +23,7 @@ constexpr unsigned exit_alarm_s = 3;
 // Shared with the signal handler.
 sem_t watchdog_wakeup;
 
-/// Returns false if it was woken before that time.
+/// Returns false if the thread was woken before `deadline`.
 bool sleep_until(std::chrono::steady_clock::time_point deadline) {
     const auto seconds = std::chrono::floor<std::chrono::seconds>(deadline.time_since_epoch());
     timespec wake_time{};
@@ -43,7 +43,8 @@ stop_watchdog::~stop_watchdog() {
     ::pthread_join(thread_, nullptr);
 }
 
-/// Not a std::thread, for which malloc would set up another arena at every start of the worker.
+/// Uses pthread_create, because with std::thread, malloc would set up another arena at every start
+/// of the worker.
 void stop_watchdog::start() {
     ::sem_init(&watchdog_wakeup, 0, 0);
     observe_end_requests([] { ::sem_post(&watchdog_wakeup); });

@@ -13,8 +13,8 @@
 #include <limits>
 #include <string>
 
-/// The cost of a header must not depend on their number. As in tests/bench/scaling, the measure is
-/// the ratio of CPU times, each the lowest of several rounds.
+/// The cost of a header must not depend on the number of headers. As in tests/bench/scaling, the
+/// measure is the ratio of CPU times, each the lowest of several rounds.
 namespace taskwire::tools::worker {
 
 namespace {

@@ -48,7 +48,8 @@ void ack_receipts::on_barrier(const scheduling::origin& origin) {
     }
 }
 
-/// A drain can take hours, and a connection that is lost meanwhile would leave this in doubt.
+/// Asks for a receipt before the exit. A drain can take hours, and if the connection were lost
+/// meanwhile, the acknowledgements would be in doubt.
 void ack_receipts::ask_early(std::uint64_t epoch) {
     used_channel& used = channels_.at(epoch);
     if (!used.source || used.may_hold_back || tasks_.is_idle() ||

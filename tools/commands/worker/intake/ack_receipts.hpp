@@ -19,7 +19,7 @@ class ack_receipts {
     ack_receipts(connections& pool, const work_queues& queues, const scheduling::scheduler& tasks)
         : pool_(pool), queues_(queues), tasks_(tasks) {}
 
-    /// `count`: into how many settlements the broker splits the method.
+    /// `count` is the number of settlements into which the broker splits this ack or nack.
     void on_settled(const scheduling::origin& origin, const consumer& source,
                     proto::channel_id channel_id, std::size_t count, bool requeues);
     void on_barrier(const scheduling::origin& origin);
@@ -35,7 +35,7 @@ class ack_receipts {
     struct used_channel {
         scheduling::origin origin;
         std::size_t count = 0;         // of settlements
-        std::size_t barrier_count = 0; // of those before the last barrier
+        std::size_t barrier_count = 0; // of the settlements before the last barrier
         bool may_hold_back = false;
         consumer source = {}; // set if a receipt is due
         bool is_asking = false;

@@ -31,7 +31,8 @@ bool ack_sender::has_urgent() const {
                                [](const settlement& each) { return each.request.reports_sent; });
 }
 
-/// One acknowledgement covers all earlier deliveries of its channel, if none of those is unsettled.
+/// One acknowledgement covers all earlier deliveries of its channel, unless one of them must stay
+/// unacknowledged.
 void ack_sender::flush() {
     const auto number_of = [](const settlement& each) { return each.request.delivery; };
     while (!pending_.empty()) {

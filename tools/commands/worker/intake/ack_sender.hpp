@@ -27,12 +27,12 @@ class ack_sender {
     /// A requeue is sent at once, an acknowledgement by flush().
     void settle(const scheduling::action::settle& request);
     void flush();
-    /// Until release(), flush() leaves out the acknowledgements of that channel.
+    /// Holds back further acknowledgements on this channel until release().
     void hold(const scheduling::origin& origin) { held_origins_.push_back(origin); }
     void release(std::size_t queue);
     bool holds_any() const { return !held_.empty(); }
     ack_receipts& receipts() { return receipts_; }
-    /// True if the scheduler waits to hear that one of the pending acknowledgements was sent.
+    /// True if the scheduler is waiting for on_sent of a pending acknowledgement.
     bool has_urgent() const;
 
   private:

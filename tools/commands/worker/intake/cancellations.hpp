@@ -25,12 +25,13 @@ class cancellations {
     response on_request(cancel_request request, const std::string& worker_id,
                         const scheduling::scheduler& tasks, std::size_t queue, in_flight& held,
                         scheduling::time_point now);
-    /// Returns true if the task is cancelled. `id` is what the worker calls it.
+    /// Returns true if the task is cancelled. `id` is the task's id in this worker.
     bool on_delivery(const delivery& task, const std::string& id, scheduling::time_point now);
 
   private:
     struct cancel_run {
-        // These are apart because a task without an id also has one that the worker has made up.
+        // Ids are matched separately from the filters, because a task without a message id can also
+        // be selected by the id that the worker has generated for it.
         task_selection names = {};
         task_selection filters = {};
         std::uint64_t part_count = 0;

@@ -15,9 +15,10 @@ struct delivery_sink {
     std::function<void(const scheduling::origin&, delivery_source, delivery&&)> put;
     /// True while the deliveries in the worker use too much memory.
     std::function<bool()> is_full;
-    /// Waits until that is over, but only for as long as the broker tolerates a stalled reader.
+    /// Waits until the sink has space, but only for as long as the broker tolerates a stalled
+    /// reader.
     std::function<asio::awaitable<void>()> await_space;
-    /// What a consumer needs so that the broker has to wait meanwhile.
+    /// The consumer options that apply backpressure to the broker while the sink is full.
     consumer_options options = {};
 };
 

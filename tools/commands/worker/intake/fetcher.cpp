@@ -85,8 +85,8 @@ asio::awaitable<consumer> fetcher::usual_channel() {
     co_return channel_;
 }
 
-/// It is skipped while the control connection is unusable. If that is refused, it uses the
-/// main one, if no task is running.
+/// A probe is skipped while the control connection is blocked or awaits a confirm. If the broker
+/// refuses the control connection, the probe uses the main one, but only while no task is running.
 asio::awaitable<std::optional<std::uint32_t>> fetcher::probe() {
     if (pool_.control().is_blocked() || pool_.control().awaits_confirm())
         co_return std::nullopt;
@@ -151,7 +151,7 @@ asio::awaitable<void> fetcher::receive(consumer source, scheduling::origin origi
         const auto wait = is_paused || empty_count > 0 ? std::chrono::milliseconds{0} : silence_max;
         std::optional<delivery> next = co_await source.next_within(wait);
         if (next) {
-            if (++received == 1 && count > 1) // an acknowledgement would give it new credit
+            if (++received == 1 && count > 1) // an acknowledgement would give new credit
                 acks_.hold(origin);
             check_count = empty_count = 0;
             sink_.put(origin, source, *std::move(next));
@@ -174,7 +174,7 @@ void fetcher::report(const error& fault) const {
         on_failed_(fault);
 }
 
-/// The receipts learn of a lost connection from the worker.
+/// Handles only channel errors: the worker reports a lost connection to ack_receipts itself.
 void fetcher::forget_closed_channel() const {
     const std::optional<close_reason> reason = channel_ ? channel_.reason() : std::nullopt;
     if (reason && is_channel_error(error(failure{reason->code})))

@@ -35,12 +35,12 @@ class fetcher {
           on_failed_(std::move(on_failed)),
           origin_{.queue = number} {}
 
-    /// Returns nothing if it has failed.
+    /// Returns the queue's counts, or nothing if the request has failed.
     asio::awaitable<std::optional<queue_counts>> poll();
     /// Returns how many tasks are left in the queue, if the broker has said so.
     asio::awaitable<std::optional<std::uint32_t>> fetch(scheduling::action::fetch request);
-    /// Probes a queue that may have no leader, and returns false if that fails. It also lets its
-    /// own channel close, which a queue with a consumer does not need.
+    /// Probes a queue that may have no leader, and returns false if that fails. Also releases the
+    /// fetcher's channel, which is not needed while the queue has a consumer.
     asio::awaitable<bool> prepare_consumer();
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
@@ -65,7 +65,7 @@ class fetcher {
     ack_sender& acks_;
     std::function<void(const error&)> on_failed_;
     consumer channel_;
-    scheduling::origin origin_; // of that channel
+    scheduling::origin origin_; // of channel_
     std::uint64_t channel_count_ = 0;
     bool has_consumed_ = false;
     bool is_closed_ = false;

@@ -32,17 +32,17 @@ struct held_delivery {
 /// *Lifetimes*: a reference is valid until a delivery is forgotten. *Thread safety*: none.
 class in_flight {
   public:
-    /// Numbers must grow.
+    /// Each delivery must have a higher number than the previous one.
     void add(held_delivery&& next) {
         bytes_ += next.message->size();
         deliveries_.push_back(std::move(next));
     }
     /// *Errors*: throws std::out_of_range.
     held_delivery& at(scheduling::delivery_number number);
-    /// Does nothing if it is not here.
+    /// Does nothing if the delivery is unknown.
     void forget(scheduling::delivery_number number);
 
-    /// True if that channel has no unsettled delivery before `number`.
+    /// True if the given channel has no unsettled delivery before `number`.
     bool is_first(scheduling::delivery_number number, const scheduling::origin& origin,
                   proto::channel_id channel_id) const;
     std::size_t unsettled_count(const scheduling::origin& origin) const;

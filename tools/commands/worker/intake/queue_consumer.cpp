@@ -21,7 +21,7 @@ constexpr std::chrono::seconds unavailable_pause_max{1};
 /// If the queue is not empty after this many checks, other consumers are getting its messages.
 constexpr int quiet_check_count_max = 50;
 
-/// At a limit on channels it first makes the services give up theirs.
+/// At a channel limit, this makes the services release their channels, and tries again.
 asio::awaitable<consumer> open_consumer(connections& pool, work_queue& queue,
                                         consumer_options options) {
     while (true) {
@@ -155,7 +155,7 @@ asio::awaitable<error> queue_consumer::read() {
     }
 }
 
-/// Consumes again if that is wanted. Throws if it is impossible.
+/// Subscribes again if the consumer is still wanted. Throws if that is impossible.
 asio::awaitable<void> queue_consumer::recover(error interruption) {
     if (interruption.code() == errc::cancelled)
         co_return;
@@ -176,7 +176,7 @@ asio::awaitable<void> queue_consumer::recover(error interruption) {
             throw exists ? interruption : error(failure{make_error_code(reply_code::not_found)});
         }
     }
-    // Only the next consumer tells a deleted queue from one that has taken its tasks back.
+    // Only a new subscription shows whether the queue was deleted or has just taken its tasks back.
     co_await open_when_available();
     if (is_cancelled_by_broker)
         report_.on_taken_back(interruption);

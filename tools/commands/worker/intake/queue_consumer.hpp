@@ -18,12 +18,14 @@
 namespace taskwire::tools::worker {
 
 /// Classic queues of RabbitMQ 4.3 refuse x-consumer-timeout, and do not need it. Older nodes ignore
-/// it, so the refusal can also come after a reconnect. Returns true if a new try makes sense.
+/// it, so the refusal can also come after a reconnect. On such a refusal, this clears the queue's
+/// consumer arguments and returns true, so that the caller tries again.
 bool drop_arguments(work_queue& queue, const error& refusal, bool had_arguments);
 
-/// While the queue has messages, one of them is on its way to a consumer with credit. When it has
-/// none, that may still be true of its last one, but the next answer comes after that delivery. So
-/// a cancel is safe after two empty answers in a row. *Errors*: throws taskwire::error.
+/// Asks on the consumer's channel whether the queue is empty. While the queue has messages, one can
+/// be in transit to a consumer with credit. After one empty answer, the last message may still be
+/// in transit, but it arrives before the next answer. So a cancel is safe after two empty answers
+/// in a row. *Errors*: throws taskwire::error.
 asio::awaitable<bool> is_empty_for(consumer source, std::string queue);
 
 /// One of the scheduler's consumers. From `subscribe` to `cancel` it keeps a consumer on the
@@ -33,20 +35,21 @@ asio::awaitable<bool> is_empty_for(consumer source, std::string queue);
 class queue_consumer {
   public:
     struct handlers {
-        /// Its deliveries can no longer be acknowledged, and will be delivered again.
+        /// The consumer's deliveries can no longer be acknowledged, and will be redelivered.
         std::function<void(const error&)> on_taken_back;
         /// Called for each try while the queue is unavailable.
         std::function<void(const error&)> on_unavailable;
         std::function<void()> on_open;
         std::function<void()> on_cancelling;
-        /// It cannot go on; the error is 404 if the queue was deleted. on_unsubscribed follows.
+        /// The consumer cannot continue; the error is 404 if the queue was deleted. on_unsubscribed
+        /// follows.
         std::function<void(const error&)> on_failed;
         std::function<void()> on_unsubscribed;
         /// See the scheduler's functions of these names.
         std::function<bool()> has_credit;
         std::function<bool()> awaits_deliveries;
-        /// Set if other queues share the connection, which a consume or a cancel would close if it
-        /// found no leader. See fetcher::prepare_consumer.
+        /// Set if other queues share the connection, because a consume or a cancel on a queue
+        /// without a leader closes the connection. See fetcher::prepare_consumer.
         std::function<asio::awaitable<bool>()> check_leader = {};
     };
 
@@ -60,17 +63,17 @@ class queue_consumer {
     /// run() must follow.
     void subscribe(std::size_t prefetch);
     /// Registers the consumer ahead of run(), so that the worker's start can wait for that. Safe to
-    /// repeat. A cancelled consumer gives up its channel at once, because the worker may have to
-    /// spare it. *Errors*: throws taskwire::error.
+    /// repeat. A cancelled consumer gives up its channel at once, because the worker may be short
+    /// of channels. *Errors*: throws taskwire::error.
     asio::awaitable<void> prepare();
     /// Passes deliveries to the sink until the consumer is cancelled or has failed.
     asio::awaitable<void> run();
     /// Deliveries in flight are still passed on. See action::cancel.
     void cancel(bool awaits_quiet);
-    /// From now on an interruption ends it.
+    /// From now on the consumer ends at an interruption, instead of recovering.
     void on_draining() { may_recover_ = false; }
-    /// During a drain a cancelled consumer keeps its channel for close(). This lets it close with
-    /// its last delivery instead.
+    /// During a drain a cancelled consumer keeps its channel for close(). After release(), the
+    /// channel closes once its last delivery is settled.
     void release();
     /// Closes the channel, after all acknowledgements. Ignores errors.
     asio::awaitable<void> close();
@@ -108,7 +111,7 @@ class queue_consumer {
     wake_up cancelled_;
     asio::cancellation_signal abort_prepare_;
     std::uint64_t generation_ = 0; // of consumer_
-    bool has_arguments_ = false;   // the same
+    bool has_arguments_ = false;   // whether consumer_ was opened with arguments
     bool awaits_quiet_ = false;
     bool may_recover_ = true;
     bool is_running_ = false;

@@ -4,7 +4,7 @@
 
 namespace taskwire::tools::worker {
 
-/// What the help of `taskwire worker` says besides the options.
+/// The help of `taskwire worker`, except for its options.
 command_help help_text();
 
 } // namespace taskwire::tools::worker

@@ -26,7 +26,7 @@ std::string parse_pause_check(const std::string& text, std::chrono::milliseconds
 
 constexpr std::uint64_t crash_count_limit = 20; // beyond that RabbitMQ 4 drops the task
 
-/// The processors that this process may use; a scheduler may allow fewer than there are.
+/// The number of CPUs in this process's affinity mask, which may be fewer than the machine has.
 std::size_t processor_count() {
     cpu_set_t allowed;
     CPU_ZERO(&allowed);
@@ -43,7 +43,7 @@ std::string parse_jobs(const std::string& text, std::size_t& out) {
     return parse_number(text, {1, job_count_max}, out);
 }
 
-/// `10%`, or the number alone.
+/// Parses `10%` or `10`.
 std::string parse_percent(std::string_view text, unsigned& out) {
     std::uint64_t value = 0;
     text.remove_suffix(text.ends_with('%') ? 1 : 0);
@@ -211,7 +211,7 @@ option_group operation_options(worker_options& out) {
           "connects, and while it is paused."}}};
 }
 
-/// `70-79`, or one alone.
+/// Parses a range such as `70-79`, or a single status.
 std::string parse_status_range(std::string_view text, scheduling::exit_statuses& out) {
     const std::size_t dash = std::min(text.find('-'), text.size());
     std::uint64_t first = 0;

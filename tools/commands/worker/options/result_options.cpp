@@ -49,7 +49,7 @@ void check_fields(const worker_options& options) {
     }
 }
 
-/// It is only a warning, because such arguments may be meant literally.
+/// This is only a warning, because such arguments may be meant literally.
 void warn_of_unread_fields(worker_options& options) {
     const auto names_field = [](const std::string& argument) {
         return !find_field_placeholders(argument).empty() ||

@@ -8,8 +8,8 @@ namespace taskwire::tools::worker {
 
 option_group result_options(worker_options& out);
 
-/// "" unless the body is part of a shell line. That is no error, because the bodies may be trusted,
-/// or meant as code.
+/// Returns a warning if the body is substituted into a shell line, and otherwise "". This is not an
+/// error, because the bodies may be trusted, or meant as code.
 std::string injection_warning(const worker_options& options);
 
 /// *Errors*: throws usage_error.

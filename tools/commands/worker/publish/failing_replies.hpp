@@ -14,11 +14,11 @@ struct reply_timeouts {
 };
 
 /// Decides how long replies wait for a queue that does not accept them. A short outage should fail
-/// no task, but a long one must not hold up those of other producers.
+/// no task, but a long one must not hold up the tasks of other producers.
 ///
-/// A nack does not tell a full queue from one whose node is down. So the queue is checked once,
-/// when the shorter timeout has passed. It is full only if it answers, and still refuses the next
-/// reply. *Thread safety*: none.
+/// A nack does not show whether the queue is full or its node is down. So the queue is checked
+/// once, when the shorter timeout has passed. It is full only if it answers, and still refuses the
+/// next reply. *Thread safety*: none.
 class failing_replies {
   public:
     using time_point = std::chrono::steady_clock::time_point;

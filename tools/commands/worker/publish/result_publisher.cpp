@@ -99,8 +99,9 @@ asio::awaitable<publish_result> result_publisher::send_reply(const scheduling::r
     co_return found;
 }
 
-/// The broker also returns or nacks a message while the node of its queue is down. Only if the
-/// queue is gone does nobody wait any more. Direct reply-to has no queue to ask for.
+/// The broker also returns or nacks a message while the node of its queue is down. A reply is
+/// discarded only if its queue is gone, because then no caller is waiting. Direct reply-to has no
+/// queue to check.
 asio::awaitable<publish_result> result_publisher::check_reply_queue(std::string queue,
                                                                     bool was_returned) {
     if (was_returned && (missing_reply_queues_.contains(queue) || is_direct(queue)))
@@ -158,8 +159,9 @@ asio::awaitable<void> result_publisher::check_availability(std::string queue) {
     failing_.on_checked(queue, is_available);
 }
 
-/// The results of other tasks must not wait behind this request.
-/// Anybody can choose this name, so it must not get the chance to close the main connection.
+/// Uses a side channel, so that the results of other tasks do not wait behind this request. Any
+/// producer can choose the queue's name, so a refusal must not be able to close the main
+/// connection.
 asio::awaitable<queue_counts> result_publisher::count_replies(std::string queue) {
     const bool is_risky = is_direct(queue) || refusal_may_overflow(queue, control_.broker());
     const side_channel channel =
@@ -200,7 +202,7 @@ result_publisher::send_next_task(const scheduling::outgoing& message, const deli
     co_return publish_result::failed;
 }
 
-/// A queue of --then that is full refuses nothing for good: it makes this worker wait.
+/// A nack from a full --then queue is never final: the worker waits and tries again.
 publish_result result_publisher::judge(const std::string& queue, const publish_outcome& outcome) {
     if (outcome.confirmed())
         return publish_result::confirmed;
@@ -224,7 +226,7 @@ asio::awaitable<bool> result_publisher::ensure_next_queue() {
         if (is_away(fault))
             warn(queue, "the queue is unavailable");
         if (fault.code() == reply_code::access_refused || is_away(fault))
-            co_return true; // publishing will tell
+            co_return true; // publishing will report any problem
         if (fault.code() != reply_code::not_found)
             throw;
     }

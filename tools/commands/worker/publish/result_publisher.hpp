@@ -17,13 +17,13 @@
 
 namespace taskwire::tools::worker {
 
-/// Publishes the outbox's replies and chained tasks, and logs what stands in the way. The outbox
-/// decides when to try again.
+/// Publishes the outbox's replies and chained tasks, and logs failures. The outbox decides when to
+/// try again.
 /// *Lifetimes*: it must outlive its coroutines; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class result_publisher {
   public:
-    /// `on_forbidden`: the user may not publish at all.
+    /// `on_forbidden` is called if the user lacks the permission to publish.
     result_publisher(connections& pool, const worker_options& options, reporter& log,
                      std::function<void(const advice&)> on_forbidden)
         : control_(pool.control()),
@@ -36,7 +36,7 @@ class result_publisher {
     result_publisher& operator=(const result_publisher&) = delete;
     ~result_publisher() = default;
 
-    /// One try. `id` is for a task whose sender gave it none.
+    /// Makes one attempt to publish. `id` is used if the task has no message id.
     asio::awaitable<scheduling::publish_result>
     publish(scheduling::outgoing message, std::shared_ptr<const delivery> task, std::string id);
 
@@ -63,7 +63,7 @@ class result_publisher {
     const worker_options& options_;
     reporter& log_;
     std::function<void(const advice&)> on_forbidden_;
-    std::set<std::string> missing_reply_queues_; // so that each is asked for once
+    std::set<std::string> missing_reply_queues_; // so that each is checked only once
     failing_replies failing_;
     async_mutex availability_check_;
     std::string warning_;                  // the last one, which is not repeated

@@ -33,8 +33,9 @@ void stderr_log::stop_waiting() {
     resume();
 }
 
-/// --timeout and --drain-timeout bound a command that runs. A slow reader must not delay a stop for
-/// the lines of one that has ended.
+/// --timeout and --drain-timeout limit only a running command. During a stop, the lines of a
+/// command that has ended also wait for a limited time, so that a slow reader cannot hold up the
+/// exit.
 bool stderr_log::may_wait() const {
     const bool is_stopping = log_.wait_max() <= log_wait_at_stop;
     const bool is_overdue =

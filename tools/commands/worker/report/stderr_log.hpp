@@ -19,7 +19,8 @@ namespace taskwire::tools::worker {
 constexpr std::chrono::seconds log_wait_at_stop{3};
 
 /// Turns one command's stderr into records of the JSON log, as fast as the log's reader takes them.
-/// A record can be a hundred times as large as its line, so the lines wait here, not the records.
+/// A record can be a hundred times as large as its line, so this class buffers lines instead of
+/// records.
 /// *Lifetimes*: the buffer is borrowed. *Thread safety*: none; everything on the strand.
 class stderr_log : public std::enable_shared_from_this<stderr_log> {
   public:

@@ -42,7 +42,7 @@ std::string with_last_line(const std::string& problem, const child_result& end) 
 
 } // namespace
 
-/// It starts with a letter, so that no language takes it for a number.
+/// A ticket starts with a letter, so that no language takes it for a number.
 std::string make_ticket(std::mt19937_64& random) {
     constexpr std::string_view symbols = "abcdefghijklmnopqrstuvwxyz234567";
     constexpr std::size_t random_symbol_count = 12;
@@ -102,7 +102,7 @@ run_result judge_fault(child_fault fault, child_result end, std::string_view mal
         result.error = with_last_line(describe(end) + " without an answer", end);
     }
     if (fault == child_fault::malformed_answer || fault == child_fault::closed_output) {
-        result.exit_status.reset(); // it only tells how the child took our TERM
+        result.exit_status.reset(); // it only shows how the child reacted to our TERM
         result.died_of_stop = false;
     }
     return result;

@@ -21,11 +21,11 @@ namespace taskwire::tools::worker {
 /// A random word of lower-case letters and digits.
 std::string make_ticket(std::mt19937_64& random);
 
-/// Returns nothing if the task can be sent as a request.
+/// Returns a failed result if the task cannot be sent as a request, and otherwise nothing.
 std::optional<scheduling::run_result> check_fitness(const delivery& task,
                                                     const worker_options& options);
 
-/// With its terminator.
+/// Appends the request for a task, including its terminator.
 void append_request(std::string& out, const delivery& task, std::string_view ticket,
                     std::string_view queue, const worker_options& options);
 
@@ -33,8 +33,9 @@ void append_request(std::string& out, const delivery& task, std::string_view tic
 scheduling::run_result judge_answer(const child_answer& answer, child_result run,
                                     const worker_options& options);
 
-/// For a child that has read its request. `end` has the wall time and the stderr of the run;
-/// `malformed` is what followed the ticket in such an answer.
+/// Returns the result of a run whose child has read the request, but has given no valid answer.
+/// `end` has the wall time and the stderr of the run; `malformed` is the text after the ticket in a
+/// malformed answer.
 scheduling::run_result judge_fault(scheduling::child_fault fault, child_result end,
                                    std::string_view malformed, const worker_options& options);
 

@@ -30,7 +30,8 @@ namespace {
 /// Measuring a child's memory costs more than a short task, and more for a large child.
 constexpr std::chrono::milliseconds size_check_interval{10};
 constexpr int size_check_cost_factor = 20;
-/// Checks in a row, over some seconds, that find a child reading stdin although it may be working.
+/// The worker warns after this many consecutive checks, over some seconds, have found a child
+/// reading stdin. It only warns, because the child may still be working.
 constexpr unsigned suspicious_reading_count = 4;
 /// A child that is never seen waiting for input gets its first request after this long.
 constexpr std::chrono::milliseconds first_request_delay_max{10'000};
@@ -129,7 +130,8 @@ void child_slot::report_end(const scheduling::run_result& result) {
 
 // --- the supervisor's other actions
 
-/// An action may cause an input, and that further actions.
+/// Executing an action can call the supervisor, and so re-enter this function. The outermost call
+/// executes all actions.
 void child_slot::execute_actions() {
     if (std::exchange(is_executing_, true))
         return;
@@ -189,8 +191,9 @@ bool child_slot::is_still_starting() {
            !may_await_pipe(child_.pid(), input_.descriptor());
 }
 
-/// What a child prints when it starts is no result. Nothing tells it from the output of a request
-/// that was already waiting, so the first request is held back until the child asks for it.
+/// A child's start-up output must not become part of a result. It cannot be distinguished from the
+/// output for a request that is already in the pipe, so the first request is held back until the
+/// child waits for input.
 void child_slot::execute(child_action::send_request /*request*/) {
     if (!run_)
         return;
@@ -229,8 +232,8 @@ void child_slot::execute(child_action::check_request /*request*/) {
         context_.on_started(number_);
 }
 
-/// While stdout is paused, the answer may be waiting in its pipe. An orphan may be working for any
-/// of the children.
+/// No deadlock is reported while stdout is paused, because the answer may be waiting in the pipe.
+/// Nor is one reported while there may be orphaned processes, which could be working for any child.
 void child_slot::execute(child_action::check_deadlock /*request*/) {
     const auto reader =
         is_stdout_paused_ ? std::nullopt : find_pipe_reader(child_.pid(), input_.descriptor());
@@ -284,7 +287,7 @@ void child_slot::on_stdout(const answer_scanner::result& scanned) {
         output().take(output_stream::standard_output, scanned.output);
     }
     if (scanned.answer && run_) {
-        // What it wrote before the answer belongs to this run.
+        // What the child wrote to stderr before the answer belongs to this run.
         child_.drain(output_stream::standard_error);
         run_->answer = scanned.answer;
         if (is_too_large())
@@ -314,8 +317,8 @@ bool child_slot::is_too_large() {
 
 void child_slot::on_child_end(const child_result& result) {
     child_end_ = result;
-    child_ = {};               // it owns the result
-    on_stdout(scanner_.end()); // unless a background process keeps stdout open, it has ended
+    child_ = {};               // child_ owns `result`, hence the copy
+    on_stdout(scanner_.end()); // in case a background process keeps stdout open
     const bool has_read_request = is_request_read();
     input_.close();
     is_stdout_paused_ = false;
@@ -354,7 +357,7 @@ bool child_slot::may_read(output_stream stream) {
     return result;
 }
 
-/// For output that no task waits for.
+/// Ends output that no task waits for, such as what the child prints between tasks.
 void child_slot::end_output() {
     if (const auto printed = std::move(output_)) {
         printed->stop_waiting();

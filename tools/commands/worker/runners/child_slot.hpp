@@ -61,14 +61,14 @@ class child_slot {
   private:
     using clock = std::chrono::steady_clock;
 
-    /// From start() until its end is reported.
+    /// The state of a run, from start() until the run's end is reported.
     struct run_state {
         std::shared_ptr<const delivery> task;
         run_label label;
-        std::optional<output_capture> captured = {}; // its stdout
+        std::optional<output_capture> captured = {}; // stdout, for --reply or --then
         bool is_terminated = false;
         std::optional<child_answer> answer = {};
-        std::string diagnosis = {}; // if the child waits for input instead
+        std::string diagnosis = {}; // set if the child waits for input without answering
         unsigned reading_count = 0; // checks in a row that found it reading stdin
         std::shared_ptr<task_output> last_output = {}; // once the child is done with the run
         bool is_sent = false;                          // what the child prints belongs to the run

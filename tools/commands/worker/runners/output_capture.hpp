@@ -27,7 +27,8 @@ class output_capture {
     /// A background process still has stdout open, so more output could follow.
     void on_left_open() { is_left_open_ = true; }
 
-    /// Adds the output to the run's result, or makes that a failure if the output is unfit.
+    /// Adds the output to the run's result, or turns the result into a failure if the output is
+    /// unusable.
     scheduling::run_result finish(scheduling::run_result result);
 
   private:

@@ -14,7 +14,7 @@ namespace taskwire::tools::worker {
 
 /// Names a run in events and in tagged output.
 struct run_label {
-    std::string task_id = {}; // "": a long-lived child between two tasks
+    std::string task_id = {}; // empty for a long-lived child between two tasks
     std::uint64_t attempt = 0;
     std::optional<std::size_t> queue = {};
     std::size_t slot = 0; // from 0

@@ -23,9 +23,9 @@ namespace taskwire::tools::worker {
 
 /// *Lifetimes*: it is valid during the call that receives it; a runner can share the messages.
 struct run_request {
-    std::size_t slot = 0;                        // from 0; it names the run until that has ended
+    std::size_t slot = 0;                        // from 0; identifies the run until it ends
     std::span<const held_delivery* const> tasks; // one, or a batch
-    bool is_again = false;                       // they may have started before
+    bool is_again = false;                       // the tasks may have started before
 };
 
 /// What a worker offers its runner. *Lifetimes*: all references are borrowed.
@@ -47,7 +47,7 @@ struct runner_context {
 struct runner_traits {
     /// Tasks get an id, and are recognized when they are redelivered. That costs time per task.
     bool identifies_tasks = true;
-    /// Above this many bytes in the worker, the broker has to wait with further deliveries.
+    /// The worker stops taking deliveries while it holds this many bytes or more.
     std::optional<std::size_t> buffer_limit = {};
 };
 

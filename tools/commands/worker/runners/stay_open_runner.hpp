@@ -26,11 +26,12 @@ class stay_open_runner {
     void kill() const;
     std::string_view recent_stderr(std::size_t slot) const { return slots_[slot].recent_stderr(); }
 
-    /// The worker starts to take tasks.
+    /// Call it when the worker starts to take tasks.
     void open();
-    /// Only the tasks that the worker holds can still run.
+    /// Call it when the worker stops taking tasks. The tasks that it holds can still run.
     void drain();
-    /// No run is left. Calls `on_closed`, perhaps at once. It may be called again, to hurry.
+    /// Ends the children; all runs must have ended. Calls `on_closed` when they have exited, which
+    /// may be at once. It may be called again with `is_hurried`.
     void close(bool is_hurried, std::function<void()> on_closed);
     bool is_failing_to_start() const;
 

@@ -13,7 +13,8 @@ namespace taskwire::tools::worker {
 /// *Thread safety*: none; everything on the strand.
 class stdout_runner {
   public:
-    /// The limit is that of the producer's window. A larger body still passes, alone.
+    /// The buffer limit equals the producer's window. A larger body is still handled, but on its
+    /// own.
     static constexpr runner_traits traits = {.identifies_tasks = false,
                                              .buffer_limit = std::size_t{16} << 20U};
 

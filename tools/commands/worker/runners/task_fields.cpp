@@ -24,7 +24,7 @@ std::string_view text_of(const json_member& member) {
     return member.is_string() ? member.text : member.source;
 }
 
-/// Of several with that name the last counts, as in jq and Python.
+/// If several members have this name, the last one counts, as in jq and Python.
 const json_member* find_last(const json_object& object, std::string_view name) {
     const auto found = std::find_if(object.members.rbegin(), object.members.rend(),
                                     [name](const json_member& each) { return each.name == name; });
@@ -72,7 +72,7 @@ std::string describe_missing(const json_object& object, std::string_view name) {
         similar == object.members.end() ? "" : fmt::format("; did you mean '{}'?", similar->name));
 }
 
-/// Why no process can get this text; "" if one can.
+/// Returns why the text cannot be passed as an argument or a variable, or "" if it can.
 std::string check_value(std::string_view name, std::string_view text) {
     const char* const problem = text.find('\0') != std::string_view::npos ? "contains NUL"
                                 : text.size() > field_size_max            ? "is larger than 100 KiB"

@@ -18,13 +18,14 @@ struct task_fields {
 /// Finds the fields that `command` names, as a placeholder or as a variable without a default, and
 /// makes a variable of each top-level field that fits into one, and of each nested field that
 /// `command` names. A string gives its text, null counts as missing, and all other values stay
-/// JSON, as they are written. `warn` hears of fields that have no variable. *Errors*: returns what
-/// is wrong, "" if nothing is; `out` is then assigned.
+/// JSON, as they are written. `warn` is called for each field that cannot get a variable. *Errors*:
+/// returns what is wrong, "" if nothing is; `out` is then assigned.
 std::string read_fields(std::string_view body, const std::vector<std::string>& command,
                         bool has_placeholders, const std::function<void(const std::string&)>& warn,
                         task_fields& out);
 
-/// Also removes those of another task, which a worker has if a command has started it.
+/// Adds the fields' variables to `environment`. First removes any inherited field variables, which
+/// a worker has if another task's command has started it.
 void set_field_variables(const task_fields& fields, std::vector<std::string>& environment);
 
 /// The names in all `{.name}` of a text.

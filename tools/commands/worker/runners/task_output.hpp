@@ -33,7 +33,7 @@ class task_output {
     bool may_take(output_stream stream);
     void take(output_stream stream, std::string_view bytes);
 
-    /// No more comes. Calls back, perhaps at once, when stderr is logged and, with
+    /// Marks the end of the output. Calls back, perhaps at once, when stderr is logged and, with
     /// `awaits_stdout`, when stdout is written. The callback may destroy this object.
     void end(bool awaits_stdout, std::function<void()> on_ended);
     /// From now on the command does not wait for the reader of the log. Cancels end().

@@ -38,7 +38,7 @@ class dead_node_check {
     scheduling::lost_deliveries deliveries_;
     std::optional<stats::status_reader> reader_;
     bool is_known_as_quorum_ = false;
-    bool is_announced_ = false; // the present wait
+    bool is_announced_ = false; // whether the current wait has been logged
 };
 
 } // namespace taskwire::tools::worker

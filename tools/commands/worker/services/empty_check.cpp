@@ -145,8 +145,8 @@ bool empty_check::are_retries_back(const work_queue& queue) {
 
 // --- whether tasks are left
 
-/// A task moves from a retry queue to its work queue, so the work queues are checked after those.
-/// They are also checked first: while one has tasks, the retry queues do not matter.
+/// A task moves from a retry queue to its work queue, so the work queues are checked after the
+/// retry queues. They are also checked first: while one has tasks, the retry queues do not matter.
 asio::awaitable<empty_check::finding> empty_check::check() {
     finding result;
     const auto may_be_moving = [](const work_queue& each) { return each.retries.may_be_moving(); };
@@ -191,7 +191,8 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
     co_return is_empty;
 }
 
-/// If the consumers have all channels that the user may open, they lend one: they are idle.
+/// If the consumers use all the channels that the broker allows, the check borrows one. They are
+/// idle at this point.
 asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     bool are_empty = co_await queue.retries.are_empty();
     if (context_.over.control().lacks_channel()) {
@@ -203,8 +204,8 @@ asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     co_return are_empty;
 }
 
-/// A consumer's own channel answers after the deliveries that are on their way to it. Without a
-/// consumer, only the leader's answer to a basic.get is proof.
+/// On a consumer's own channel, the answer arrives after any deliveries in transit. Without a
+/// consumer, only the leader's answer to a basic.get proves that the queue is empty.
 asio::awaitable<bool> empty_check::is_queue_empty(const work_queue& queue, bool needs_proof) {
     if (context_.tasks.is_handing_back() || context_.outages.awaits_queue(queue.name) ||
         context_.intake.is_lending())

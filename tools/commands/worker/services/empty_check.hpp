@@ -21,16 +21,16 @@ class empty_check : public service {
   public:
     struct finding {
         bool is_empty = false;
-        std::optional<advice> refusal = {}; // the user may not see it, so it will never be empty
+        std::optional<advice> refusal = {}; // set if the user lacks the permission to check
     };
 
     explicit empty_check(const service_context& context);
 
     asio::awaitable<void> run();
-    /// `retried` is an event of that kind.
+    /// `retried` must be the event of a task that has been moved to a retry queue.
     void on_retried(const scheduling::task_event& retried);
     void on_delivery(std::size_t queue, const scheduling::task_facts& task);
-    /// The connection has broken off. Call it before the scheduler learns of that.
+    /// Call it when the connection is lost, before the scheduler learns of the loss.
     void on_disconnected();
     void on_reconnected();
 
@@ -47,8 +47,8 @@ class empty_check : public service {
     struct own_retries {
         std::multimap<std::pair<std::string, std::uint64_t>, clock::time_point> due_by_attempt;
         stats::hidden_tasks hidden;
-        std::uint64_t total = 0;        // of ready tasks and this worker's deliveries, at least
-        std::optional<bool> may_reject; // the queue, at the previous sample
+        std::uint64_t total = 0;        // lower bound on ready tasks plus this worker's deliveries
+        std::optional<bool> may_reject; // the queue was possibly full or unavailable last time
 
         clock::time_point needs_samples_from() const;
         /// If the queue `is_shared`, other workers may get the tasks that are due or nearly so.

@@ -55,9 +55,11 @@ void pause_watch::on_delivery() {
 
 asio::awaitable<void> pause_watch::run() {
     scheduling::backoff backoff = make_read_backoff();
-    is_wanted_ = is_wanted_ || context_.over.is_short_of_channels(); // to see whether one is left
+    // If channels are short, a first check shows whether one is left for reading the marker.
+    is_wanted_ = is_wanted_ || context_.over.is_short_of_channels();
     while (!is_stopped()) {
-        // A channel cannot be borrowed while a task waits on it, so then the check comes first.
+        // A channel cannot be borrowed while a task waits on it, so a worker that has to borrow one
+        // polls instead of waiting for a delivery.
         const bool polls = is_paused() || borrows_channel_;
         if (!context_.outages.is_connected() || (!is_wanted_ && !polls) || is_checking_) {
             co_await sleep();
@@ -81,7 +83,7 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
     borrows_channel_ =
         !is_read && context_.over.control().lacks_channel() && may_borrow_channel && !is_paused();
     if (borrows_channel_) {
-        if (queue_.pause_problem.empty()) // the tasks that are here must leave their channels
+        if (queue_.pause_problem.empty()) // held tasks must run to free their channels
             context_.intake.call(&scheduler::set_paused, queue_.number, false);
         const std::function<asio::awaitable<void>()> read_marker = [this] {
             return read_on_lent_channel();
@@ -106,7 +108,8 @@ asio::awaitable<void> pause_watch::read_on_lent_channel() {
     }
 }
 
-/// Passes the answer to the scheduler. Returns false if there is none.
+/// Reads the marker, and passes the answer to the scheduler. Returns false if the marker could not
+/// be read.
 asio::awaitable<bool> pause_watch::read() {
     // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
     bool has_marker = is_paused();

@@ -12,8 +12,9 @@
 namespace taskwire::tools::worker {
 
 /// Tells the scheduler whether one queue is paused. `taskwire pause` announces a change by a roll
-/// call. An announcement can be missed, so the worker also reads the marker now and then while the
-/// queue is paused or brings tasks. While the marker cannot be read, no task of the queue starts.
+/// call. An announcement can be missed, so the worker also reads the pause marker periodically
+/// while the queue is paused or delivers tasks. While the marker cannot be read, no task of the
+/// queue starts.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class pause_watch : public service {
@@ -52,11 +53,11 @@ class pause_watch : public service {
     std::optional<clock::time_point> read_at_;
     std::string obstacle_; // why the last read has failed
     bool has_failed_ = false;
-    bool is_wanted_ = false; // a check, by a task
+    bool is_wanted_ = false; // a check is pending, usually for a task
     bool is_checking_ = false;
     bool is_announced_ = false;
     bool is_forbidden_ = false;
-    bool borrows_channel_ = false; // the consumers use all that the broker allows
+    bool borrows_channel_ = false; // the consumers use all channels that the broker allows
 };
 
 } // namespace taskwire::tools::worker

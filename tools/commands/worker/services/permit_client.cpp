@@ -19,7 +19,8 @@ namespace taskwire::tools::worker {
 namespace {
 
 constexpr std::chrono::hours records_renewal_interval{12};
-/// Then a record is replaced by a copy. RabbitMQ 4.0 to 4.2 would drop it after 20 requeues.
+/// After this many requeues, a record is replaced by a copy. RabbitMQ 4.0 to 4.2 would drop it
+/// after 20 requeues.
 constexpr std::uint64_t record_requeues_max = 15;
 constexpr std::uint64_t permit_roll_rounds = 4;
 constexpr std::chrono::seconds permit_roll_time_max{3};
@@ -116,8 +117,8 @@ asio::awaitable<consumer> permit_client::subscribe(std::string name) {
     }
 }
 
-/// A queue with other arguments is refused: a permit would swallow its messages. Without the
-/// configure permission, it only has to exist.
+/// An existing queue with other arguments is refused, because a permit's consumer would discard its
+/// messages. If the user lacks the configure permission, the queue only has to exist.
 asio::awaitable<void> permit_client::declare(planned_queue plan) {
     const spec::queue::declare request{.queue = plan.name(),
                                        .passive = options_.must_exist,
@@ -214,7 +215,7 @@ asio::awaitable<std::uint64_t> permit_client::count_starts() {
     co_return count;
 }
 
-/// Counts them with a basic.get, which also restarts their queue's expiry.
+/// Counts the records with a basic.get, which also restarts their queue's expiry.
 asio::awaitable<std::uint64_t> permit_client::peek_at_records() {
     const channel record_channel = channel_;
     const spec::basic::get request{.queue = options_.queues.starts.name()};
@@ -254,7 +255,7 @@ asio::awaitable<publish_outcome> permit_client::publish_record(std::string expir
     co_return outcome;
 }
 
-/// A permit swallows the message, or else the next renew() does.
+/// The test message is discarded by a permit's consumer, or else by the next renew().
 asio::awaitable<publish_outcome> permit_client::try_publishing() {
     co_await renew(); // without a leader, no confirm would come
     const spec::basic::properties none;
@@ -297,7 +298,7 @@ asio::awaitable<std::uint64_t> permit_client::call_roll(std::uint64_t taken) {
         live = std::max(live, scheduling::saturating_sub(received_positions_[index],
                                                          received_positions_[index - 1]));
     const std::uint64_t start_count = co_await count_starts();
-    const std::uint64_t still_taken = co_await count_taken(); // those that have left were live
+    const std::uint64_t still_taken = co_await count_taken(); // released permits were live
     co_return live + start_count + scheduling::saturating_sub(taken, still_taken);
 }
 

@@ -38,13 +38,14 @@ class permit_client {
     asio::awaitable<void> prepare();
     bool is_prepared() const { return is_prepared_; }
     asio::awaitable<std::uint64_t> execute(scheduling::permit_request request);
-    /// Keeps a permit taken for that many milliseconds, even if the worker exits.
+    /// Publishes the record of a start. It counts as a taken permit for `expiration` milliseconds,
+    /// even if the worker exits.
     asio::awaitable<publish_outcome> publish_record(std::string expiration);
-    /// Call it after a record: publishing does not keep a queue from expiring.
+    /// Call it after publish_record(): publishing does not keep a queue from expiring.
     asio::awaitable<void> renew_records();
     /// How many records have not expired.
     asio::awaitable<std::uint64_t> count_starts();
-    /// Finds out whether the user may record starts. It must be prepared.
+    /// Finds out whether the user may record starts. Call prepare() first.
     asio::awaitable<publish_outcome> try_publishing();
     /// Frees all permits, and ends the request in flight.
     void close();
@@ -86,7 +87,8 @@ class permit_client {
     clock::time_point renew_records_at_ = {};
 
     std::string roll_call_id_; // "" unless a roll call is under way and undisturbed
-    std::vector<std::uint64_t> received_positions_; // its messages that the newest consumer has got
+    /// The numbers of the roll call's messages that the newest consumer has received.
+    std::vector<std::uint64_t> received_positions_;
     wake_up roll_call_progress_;
 };
 

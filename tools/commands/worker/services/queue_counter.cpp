@@ -16,7 +16,7 @@ asio::awaitable<void> queue_counter::prepare() {
         if (!pool_.is_short_of_channels())
             channel_ = std::move(opened);
     } catch (const error& fault) {
-        pool_.make_room(fault); // read() does without
+        pool_.make_room(fault); // read() falls back on a side channel
     }
 }
 

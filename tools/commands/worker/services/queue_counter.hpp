@@ -20,7 +20,8 @@ class queue_counter {
     void release() { channel_ = {}; }
     /// For frequent reads of a work queue. A zero may mean that the queue has no leader.
     asio::awaitable<queue_counts> read(std::string queue);
-    /// False if read() may have to wait for an alarm or for a copy.
+    /// If this is false, read() uses a side channel, where an alarm or an unconfirmed copy can
+    /// delay it.
     bool has_own_channel() const { return channel_ && !channel_.reason(); }
 
     /// True if survey() is put off while tasks run.

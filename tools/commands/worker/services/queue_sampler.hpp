@@ -15,8 +15,9 @@
 namespace taskwire::tools::worker {
 
 /// Reads the counts of the work queues every few seconds, for --health and the status line. From
-/// the first scrape on, it also counts their retry and failed queues. The broker logs a question
-/// about a missing queue as an error, so it is asked about again only after the worker has used it.
+/// the first scrape on, it also counts their retry and failed queues. The broker logs each request
+/// for a missing queue as an error, so such a queue is counted again only after the worker has used
+/// it.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_sampler : public service {
@@ -25,13 +26,13 @@ class queue_sampler : public service {
 
     asio::awaitable<void> run();
 
-    /// To follow the queue's name; "" if all is well.
+    /// The queue's problem, as a phrase that follows its name; "" if there is none.
     std::string problem(std::size_t queue) const;
     /// Nothing if the last count has failed or is stale.
     std::optional<std::uint32_t> ready(std::size_t queue) const {
         return queues_[queue].ready(clock::now());
     }
-    /// All are unknown while ready() is, or the connection is down.
+    /// All counts are unknown while ready() is empty or the connection is down.
     health::task_counts counts(std::size_t queue) const;
     void on_scraped() { is_scraped_ = true; }
 

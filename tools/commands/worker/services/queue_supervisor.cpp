@@ -94,7 +94,7 @@ asio::awaitable<void> queue_supervisor::complete_traits(std::size_t queue) {
     work_queue& entry = queues_[queue];
     if (!entry.traits.is_complete && options_.fetches_on_demand() &&
         states_[queue].reopen_at == scheduling::never) {
-        entry.traits.expires = true; // it may, now that no fetch renews it
+        entry.traits.expires = true; // assume so, now that no fetch renews the queue
         driver_.call(&scheduler::open_queue, queue, entry.traits);
     }
     if (entry.traits.is_complete || !states_[queue].trait_obstacle.empty() ||
@@ -204,7 +204,7 @@ asio::awaitable<void> queue_supervisor::run() {
     }
 }
 
-/// It never creates a queue that somebody has deleted.
+/// Reopening never creates a queue that somebody has deleted.
 asio::awaitable<void> queue_supervisor::try_reopen(std::size_t queue) {
     work_queue& entry = queues_[queue];
     try {

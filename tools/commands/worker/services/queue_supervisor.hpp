@@ -13,13 +13,13 @@
 namespace taskwire::tools::worker {
 
 /// Sets up a worker's queues, and deals with trouble in one of them. A worker with several queues
-/// closes that queue, goes on with the others, and reopens it when it works again. It ends only
-/// when none is left.
+/// closes the failing queue, continues with the others, and reopens it when it works again. The
+/// worker exits only when no queue is left.
 /// *Lifetimes*: it must outlive its coroutines; what it gets by reference is borrowed.
 /// *Thread safety*: none; everything on the strand.
 class queue_supervisor : public service {
   public:
-    /// `on_fatal`: the worker cannot go on.
+    /// `on_fatal` is called if the worker cannot continue.
     queue_supervisor(const service_context& context, std::function<void(const advice&)> on_fatal);
 
     /// Sets a queue up at the worker's start, and opens it for the scheduler.

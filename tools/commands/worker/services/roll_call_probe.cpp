@@ -12,7 +12,8 @@ namespace {
 /// The broker logs an error for each request that it refuses.
 constexpr std::chrono::seconds probe_interval{1};
 /// Once the queue answers, `taskwire wait` of any release ends after half a second without a worker
-/// or a consumer. A worker whose tasks only the roll call shows must be back before that.
+/// or a consumer. If only the roll call reveals this worker's tasks, the worker must be listening
+/// again before then.
 constexpr std::chrono::milliseconds urgent_probe_interval{200};
 
 } // namespace

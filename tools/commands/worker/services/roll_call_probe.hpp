@@ -17,7 +17,7 @@ class roll_call_probe : public service {
                     std::function<void()> on_back);
 
     asio::awaitable<void> run();
-    /// The queue is unavailable.
+    /// Call it when QUEUE.roll-call has become unavailable.
     void start();
     void cancel() { is_waiting_ = false; }
     /// True from start() until the queue has answered.

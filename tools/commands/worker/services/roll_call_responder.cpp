@@ -15,18 +15,20 @@ namespace {
 
 constexpr std::size_t question_count_max = 1'000;
 constexpr std::size_t question_bytes_max = std::size_t{1} << 20U;
-/// A question must not make the worker write to a queue.
+/// Answers go only to direct reply-to, so that a roll call cannot make the worker write to a queue.
 constexpr std::string_view direct_reply_prefix = "amq.rabbitmq.reply-to.";
 /// Earlier versions count a direct reply as unroutable, which monitoring takes for a lost message.
-/// There an answer also goes to the queue of the roll call, where workers ignore it.
+/// On those versions, an answer also goes to the queue of the roll call, where workers ignore it.
 constexpr broker_version routes_direct_replies{4, 2, 0};
 /// RabbitMQ 4 holds the declare of a queue on a crashed node for a minute. After these times the
-/// worker uses the standby queue. The second applies once it has lost its consumer.
+/// worker uses the standby queue. The shorter one applies once the worker has had a consumer and
+/// lost it.
 constexpr std::chrono::seconds first_declare_time_max{5};
 constexpr std::chrono::seconds later_declare_time_max{2};
 
-/// A missing permission, a limit on queues, a foreign queue, or a broker that closes the connection
-/// because it allows no classic queues.
+/// True if another attempt cannot succeed: a permission is missing, a queue limit is reached, a
+/// foreign queue has the name, or the broker closes the connection because it allows no classic
+/// queues.
 bool is_final_refusal(const error& fault) {
     if (is_channel_error(fault) || is_away(fault))
         return fault.code() != reply_code::not_found && !is_away(fault);
@@ -161,7 +163,7 @@ asio::awaitable<void> roll_call_responder::listen() {
         co_return;
     has_unused_queue_ = false;
     has_listened_ = true;
-    co_await pause_.check(); // it may have changed while nobody could announce that
+    co_await pause_.check(); // an announcement may have been missed until now
     pause_.set_announced(true);
     on_tried();
     while (may_listen() && !must_return()) {
@@ -170,7 +172,8 @@ asio::awaitable<void> roll_call_responder::listen() {
     }
 }
 
-/// The next question may announce a pause, so it does not wait for this answer to be sent.
+/// Queues the answer without waiting until it is sent, because the next question may announce a
+/// pause.
 asio::awaitable<void> roll_call_responder::answer(delivery question) {
     if (!question.properties().reply_to.value_or("").starts_with(direct_reply_prefix))
         co_return;
@@ -227,7 +230,7 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
     }
 }
 
-/// The other workers then meet the limit, and give up, too.
+/// The other workers then hit the queue limit when they declare the queue again, and give up too.
 asio::awaitable<bool> roll_call_responder::give_up_queue() {
     if (!questions_ || std::exchange(has_given_up_, true))
         co_return false;

@@ -24,12 +24,12 @@ class roll_call_responder : public service {
                         std::size_t queue, std::string id);
 
     asio::awaitable<void> run();
-    /// It has to run beside this service.
+    /// The probe must be started as a service of its own.
     roll_call_probe& probe() { return probe_; }
-    /// Returns when it listens or has failed to, but at `deadline` at the latest.
+    /// Waits until the responder is listening or has failed to, but not beyond `deadline`.
     asio::awaitable<void> await_first_try(clock::time_point deadline);
-    /// Call it when the connection is lost. The client would restore this consumer with those of
-    /// the tasks, and a silent queue would hold that up.
+    /// Call it when the connection is lost. Otherwise the client would restore this consumer along
+    /// with the task consumers, and an unresponsive roll-call queue would delay them.
     void stop_listening();
     void set_channel_allowed(bool is_allowed);
     /// Deletes its queue to make room for another. Returns false if it has none.

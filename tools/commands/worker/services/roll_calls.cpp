@@ -6,10 +6,10 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// So that `status` sees a worker from its first task on, unless a queue of the roll call is
-/// silent.
+/// The worker waits this long for its responders before it takes tasks, so that `status` sees it
+/// from its first task on, unless a roll-call queue is unresponsive.
 constexpr std::chrono::seconds joining_time_max{1};
-/// The responders leave so many channels free, because any worker may need one for a copy.
+/// The responders leave this many channels free, because any worker may need one for a copy.
 constexpr std::size_t channel_margin = 4;
 
 } // namespace

@@ -25,7 +25,7 @@ class service {
     explicit service(const strand& executor) : timer_(executor) {}
 
     bool is_stopped() const { return is_stopped_; }
-    /// For run() alone. Ends early at wake(), a reconnect or the stop.
+    /// Only run() may call this. The sleep ends early on wake(), a reconnect or a stop.
     asio::awaitable<void> sleep_until(clock::time_point deadline) {
         if (!is_stopped_)
             co_await timer_.wait_until(deadline);

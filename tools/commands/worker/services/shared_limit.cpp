@@ -95,7 +95,7 @@ void shared_limit::on_scheduled() {
     context_.log.info(text);
 }
 
-// --- the record of a start, which holds a slow rate after this worker has exited
+// --- records of starts, which enforce a slow rate after this worker has exited
 
 asio::awaitable<void> shared_limit::check_permission() {
     if (!pool_.limit().records_starts() || !client_.is_prepared())
@@ -165,13 +165,13 @@ asio::awaitable<bool> shared_limit::record_start(clock::time_point expires_at) {
     co_return false;
 }
 
-/// AMQP does not show policies, so only a record that goes early reveals a message-ttl.
+/// AMQP does not show policies, so a message-ttl policy shows only when a record disappears early.
 asio::awaitable<void> shared_limit::check_record(clock::time_point expires_at) {
     try {
         const std::uint64_t count = co_await client_.count_starts();
         if (count > 0 || is_stopped() || clock::now() + record_check_interval >= expires_at)
             co_return;
-    } catch (const error&) { // run() gets it too, on the same channel
+    } catch (const error&) { // run() gets the error too, on the same channel
         co_return;
     }
     context_.log.warning_once(
@@ -240,12 +240,13 @@ void shared_limit::on_failure(const error& fault) {
 
 advice shared_limit::explain(const error& fault) const {
     advice_context context = context_.queues.front().context;
-    if (fault.code() != reply_code::precondition_failed) // at a queue limit, prune the work queue
+    // At a queue limit, the advice is to prune the work queue, so it must name that queue.
+    if (fault.code() != reply_code::precondition_failed)
         context.queue = client_.queue();
     advice result = advise(fault, context);
     if (!is_channel_error(fault) || fault.reason() == nullptr)
         return result;
-    result.problem = printable(fault.reason()->text); // it says which of the queues
+    result.problem = printable(fault.reason()->text); // the broker's text names the queue
     if (fault.code() == reply_code::access_refused)
         result.remedy = fmt::format("the user needs the configure and read permissions on the "
                                     "queues whose names start with '{}'",

@@ -19,9 +19,10 @@ class shared_limit : public service {
     shared_limit(const service_context& context, scheduling::permit_pool& pool,
                  std::function<void(const advice&)> on_fatal);
 
-    /// Opens its channel, before optional ones can use up a limit.
+    /// Opens the channel for permits, before optional channels can use up the broker's limit.
     asio::awaitable<void> prepare();
-    /// Before the worker takes tasks: it fails if the user may not record starts.
+    /// Call it before the worker takes tasks. It calls `on_fatal` if the user may not record
+    /// starts.
     asio::awaitable<void> check_permission();
     asio::awaitable<void> run();
     void on_main_lost(const error& cause);
@@ -29,15 +30,15 @@ class shared_limit : public service {
     void on_scheduled();
     /// The broker was down when the worker started, so others may still have to reclaim permits.
     void on_early_outage() { pool_.on_failure(clock::now()); }
-    /// Waits until an exit lets no other worker start too early, but two seconds at most for a
-    /// record.
+    /// Waits until the worker can exit without letting another worker start a task too early. It
+    /// waits two seconds at most for each record to be confirmed.
     asio::awaitable<void> await_last_start();
     void close();
 
     /// Why the worker cannot know whether it is within the limit; "" if it can.
     const std::string& problem() const { return problem_; }
     bool is_reached() const { return pool_.is_reached(); }
-    /// Such as "--shared-rate 5/s".
+    /// The option with its value, such as "--shared-rate 5/s".
     std::string setting() const;
 
   private:
@@ -62,7 +63,7 @@ class shared_limit : public service {
     wake_up recorded_;
     wake_up record_pause_;
     std::string problem_;
-    bool is_reported_ = false; // that problem
+    bool is_reported_ = false; // whether problem_ has been logged
     bool has_worked_ = false;
     bool has_waited_ = false;
 };

@@ -10,7 +10,8 @@ namespace taskwire::tools::worker {
 
 namespace {
 
-/// The text for the placeholder in `argument`, or else all variables; or what is wrong.
+/// Returns the text for the placeholder in `argument`, or all variables if it has none. On failure,
+/// returns the error message.
 std::string field_text(std::string_view body, const std::string& argument) {
     task_fields found;
     std::string text;
