@@ -20,7 +20,7 @@ int main(int argc, char** argv) try {
         std::cerr << result.status() << ' ' << result.error() << '\n';
     std::cout << result.output();
     return result.ok() ? 0 : 1;
-} catch (const std::exception& what) {
-    std::cerr << "submit_tasks: " << what.what() << '\n';
+} catch (const std::exception& error) {
+    std::cerr << "submit_tasks: " << error.what() << '\n';
     return 1;
 }

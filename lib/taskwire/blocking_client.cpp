@@ -111,10 +111,10 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         return result;
     }
     template <class Method>
-    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id message,
                                 const Method& method) {
         const blocking_call call{self};
-        return self->core().settle(which.channel, method);
+        return self->core().settle(message.channel, method);
     }
 
     /// Opens a core by `open(client, operation, done)`, and returns the state of its handle.
@@ -146,7 +146,7 @@ client::client(const client_options& options, const timing& times)
     auto& core = state_->core();
     failure fault;
     if (!call.await(core, std::bind_front(&client_core::start, &core),
-                    [&](const failure& what) { fault = what; }))
+                    [&](const failure& outcome) { fault = outcome; }))
         fault = detail::failure_with(
             errc::request_timed_out,
             call.waited_for("a connection") + ": " +

@@ -61,8 +61,8 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
             return not_sent(errc::stale_delivery, "the request's channel has closed");
         needs_settling = !core.options().no_ack && !core.is_stale(request);
     }
-    const auto asked = request.properties();
-    const bool has_address = !asked.reply_to.value_or("").empty();
+    const auto request_properties = request.properties();
+    const bool has_address = !request_properties.reply_to.value_or("").empty();
     if (needs_settling && (!has_address || detail::is_repeated_direct_request(request))) {
         ack(request);
         needs_settling = false;
@@ -71,8 +71,8 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
         return not_sent(errc::name_refused, "the request has no reply_to");
 
     const auto send = [&](spec::basic::properties sent, body_view bytes) {
-        sent.correlation_id = asked.correlation_id;
-        return state_->publish_reply(*asked.reply_to, sent, bytes, within);
+        sent.correlation_id = request_properties.correlation_id;
+        return state_->publish_reply(*request_properties.reply_to, sent, bytes, within);
     };
     auto outcome = send(properties, body);
     if (is_rejected(outcome)) {

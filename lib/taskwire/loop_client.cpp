@@ -36,8 +36,8 @@ void require_argument(bool is_valid, const char* advice) {
 struct loop_client::state {
     using failure_handler = std::function<void(const failure&)>;
 
-    state(client_options connection, loop_options given)
-        : options(std::move(given)),
+    state(client_options connection, loop_options settings)
+        : options(std::move(settings)),
           thread(std::make_shared<detail::client_thread>(std::exchange(options.on_wake, {}))),
           loop(thread->loop),
           on_error(loop.keep(std::exchange(options.on_error, {}))),
@@ -246,8 +246,8 @@ loop_client::consumer_id loop_client::consume(std::string_view queue,
         });
     };
     const auto number = ++self.last_consumer;
-    self.thread->post([&self, number, wanted = detail::consumer_request{queue, options}, deliver,
-                       end] { self.core.consume(number, wanted, {deliver, end}); });
+    self.thread->post([&self, number, subscription = detail::consumer_request{queue, options},
+                       deliver, end] { self.core.consume(number, subscription, {deliver, end}); });
     return {number};
 }
 

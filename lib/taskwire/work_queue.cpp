@@ -155,9 +155,9 @@ pending<Result> work_queue::start(detail::task_request request) const {
     started.task_->core = &core;
     core.start(
         std::move(request), started.task_->operation,
-        [task = started.task_](const failure& what, task_result&& result) {
+        [task = started.task_](const failure& fault, task_result&& result) {
             task->has_ended = true;
-            task->fault = what;
+            task->fault = fault;
             task->result = std::move(result);
             task->waiting.complete_all({});
         },

@@ -28,16 +28,19 @@ class work_queue {
 
     /// Checks that the queue exists, or creates it. Completes with (error, work_queue).
     template <class Token = asio::use_awaitable_t<>>
-    static auto open(const client& on, std::string_view name,
+    static auto open(const client& owner, std::string_view name,
                      const work_queue_options& options = {}, Token&& token = {}) {
         return detail::initiate<work_queue>(
-            std::make_shared<core>(on.shared().core(), name, options), std::forward<Token>(token),
-            [above = on.shared().guard()](core& self, detail::operation_id operation, auto done) {
-                self.open(operation, [done = std::move(done),
-                                      opened = detail::handle{self.shared_from_this(), above}](
-                                         const failure& what, const task_result&) mutable {
-                    done(what, what ? work_queue{} : work_queue{std::move(opened)});
-                });
+            std::make_shared<core>(owner.shared().core(), name, options),
+            std::forward<Token>(token),
+            [client_guard = owner.shared().guard()](core& self, detail::operation_id operation,
+                                                    auto done) {
+                self.open(operation,
+                          [done = std::move(done),
+                           opened = detail::handle{self.shared_from_this(), client_guard}](
+                              const failure& fault, const task_result&) mutable {
+                              done(fault, fault ? work_queue{} : work_queue{std::move(opened)});
+                          });
             });
     }
 
@@ -49,9 +52,9 @@ class work_queue {
             [task = request{request::kind::submit, body, options}](
                 core& self, detail::operation_id operation, auto done) mutable {
                 self.start(std::move(task), operation,
-                           [done = std::move(done)](const failure& what,
+                           [done = std::move(done)](const failure& fault,
                                                     const task_result& confirmed) mutable {
-                               done(what, std::string{confirmed.id()});
+                               done(fault, std::string{confirmed.id()});
                            });
             });
     }

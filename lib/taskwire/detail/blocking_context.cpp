@@ -10,14 +10,13 @@ namespace {
 
 /// Replaces a callback by one that posts the call.
 template <class... Arguments>
-void post_calls_of(std::function<void(Arguments...)>& function, callback_thread& to) {
+void post_calls_of(std::function<void(Arguments...)>& function, callback_thread& thread) {
     if (!function)
         return;
     auto original = std::make_shared<std::function<void(Arguments...)>>(std::move(function));
-    function = [original = std::move(original), &to](Arguments... arguments) {
-        to.post_notification([original, copies = std::tuple<stored<Arguments>...>{arguments...}] {
-            std::apply(*original, copies);
-        });
+    function = [original = std::move(original), &thread](Arguments... arguments) {
+        thread.post_notification([original, copies = std::tuple<stored<Arguments>...>{
+                                                arguments...}] { std::apply(*original, copies); });
     };
 }
 
@@ -27,15 +26,15 @@ void post_calls_of(std::function<void(Arguments...)>& function, callback_thread&
 /// the loop's reactor, which it keeps alive.
 class blocking_context::dial_executor {
   public:
-    explicit dial_executor(std::shared_ptr<blocking_context> of) noexcept
-        : context_(std::move(of)) {}
+    explicit dial_executor(std::shared_ptr<blocking_context> context) noexcept
+        : context_(std::move(context)) {}
 
     template <class Function>
     void execute(Function function) const {
         context_->callbacks.post([&loop = context_->loop, handler = std::move(function)]() mutable {
             const shared_loop::visit locked{loop};
-            auto own = std::move(handler); // it is destroyed under the lock, too
-            own();
+            auto local_handler = std::move(handler); // it is destroyed under the lock, too
+            local_handler();
         });
     }
     asio::execution_context& query(asio::execution::context_t) const noexcept {
@@ -123,12 +122,12 @@ void blocking_context::fetch_credentials(credentials_provider provider, proto::c
     if (is_shutting_down_)
         return;
     on_credentials_.extend() = std::move(done);
-    callbacks.post([this, ask = std::move(provider), fetched = std::move(defaults)]() mutable {
+    callbacks.post([this, provider = std::move(provider), fetched = std::move(defaults)]() mutable {
         if (is_shutting_down_)
             return;
         std::error_code fault;
         try {
-            fault = ask(fetched);
+            fault = provider(fetched);
         } catch (...) { // the attempt fails, and the program's next call gets the exception
             complete_credentials(make_error_code(std::errc::operation_canceled), fetched);
             throw;

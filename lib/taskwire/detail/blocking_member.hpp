@@ -29,8 +29,8 @@ std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
 /// background at its end.
 template <class Core>
 struct blocking_member : blocking_state {
-    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> of)
-        : blocking_state(*owner), client(std::move(owner)), held(std::move(of)) {}
+    blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> core_handle)
+        : blocking_state(*owner), client(std::move(owner)), held(std::move(core_handle)) {}
     ~blocking_member() {
         const shared_loop::visit locked{context->loop};
         held = {};

@@ -15,13 +15,13 @@ struct consumer::state : detail::blocking_member<detail::consumer_core> {
 
     /// With no delivery left the broker may be waiting for this very settlement.
     template <class Method>
-    static settle_result settle(const std::shared_ptr<state>& self, delivery_id which,
+    static settle_result settle(const std::shared_ptr<state>& self, delivery_id message,
                                 const Method& method) {
         detail::blocking_call call{self};
         auto& core = self->core();
         if (!self->completes_half(core.options().prefetch_count) && core.has_ready())
             call.linger();
-        return core.settle(which.channel, method);
+        return core.settle(message.channel, method);
     }
 
     /// The broker does not deliver `no_ack` messages again, so a stop must not hide the last ones.

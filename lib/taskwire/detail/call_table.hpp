@@ -24,7 +24,7 @@ class call_table {
   public:
     using iterator = typename std::pmr::map<call_id, Call>::iterator;
 
-    explicit call_table(const strand& on) : timer_(on) {}
+    explicit call_table(const strand& executor) : timer_(executor) {}
 
     bool empty() const { return calls_.empty(); }
     std::size_t size() const { return calls_.size(); }
@@ -39,14 +39,14 @@ class call_table {
         calls_.emplace(id, std::move(call));
         return id;
     }
-    void erase(iterator which) {
-        deadlines_.erase({which->second.deadline, which->first});
-        cancellable_.erase(which->second.operation);
-        calls_.erase(which);
+    void erase(iterator position) {
+        deadlines_.erase({position->second.deadline, position->first});
+        cancellable_.erase(position->second.operation);
+        calls_.erase(position);
     }
-    void postpone(iterator which, time_point deadline) {
-        deadlines_.emplace(deadline, which->first);
-        deadlines_.erase({std::exchange(which->second.deadline, deadline), which->first});
+    void postpone(iterator position, time_point deadline) {
+        deadlines_.emplace(deadline, position->first);
+        deadlines_.erase({std::exchange(position->second.deadline, deadline), position->first});
     }
     void clear() {
         deadlines_.clear();

@@ -31,7 +31,7 @@ struct callback_thread::exit_detector {
 };
 
 void callback_thread::start(after_job after) {
-    const signals_blocked meanwhile;
+    const signals_blocked blocked_signals;
     thread_ = std::thread{[this, after = std::move(after)] { run(after); }};
 }
 

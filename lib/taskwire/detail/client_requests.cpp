@@ -101,22 +101,22 @@ void client_core::send_request(proto::encoded_method method, operation_id operat
     method = topology_.with_present_name(std::move(method));
     if (method.id == spec::basic::get::id)
         return get(std::move(method), operation, std::move(done));
-    auto ask = [self = shared_from_this(), method = std::move(method), operation,
-                done = std::move(done)](const failure& what,
-                                        const std::shared_ptr<channel_core>& on) mutable {
-        if (what)
-            return done(what, nullptr);
+    auto send = [self = shared_from_this(), method = std::move(method), operation,
+                 done = std::move(done)](const failure& open_fault,
+                                         const std::shared_ptr<channel_core>& channel) mutable {
+        if (open_fault)
+            return done(open_fault, nullptr);
         const auto noted = proto::topology::is_noted(method.id) ? method : proto::encoded_method{};
-        on->request(std::move(method), operation,
-                    [self, noted, on, done = std::move(done)](
-                        const failure& fault, const proto::event::reply* reply) mutable {
-                        if (!fault && proto::topology::is_noted(noted.id))
-                            self->topology_.note(on->id(), noted, reply->arguments);
-                        self->put_aside(on, !fault);
-                        done(fault, reply);
-                    });
+        channel->request(std::move(method), operation,
+                         [self, noted, channel, done = std::move(done)](
+                             const failure& fault, const proto::event::reply* reply) mutable {
+                             if (!fault && proto::topology::is_noted(noted.id))
+                                 self->topology_.note(channel->id(), noted, reply->arguments);
+                             self->put_aside(channel, !fault);
+                             done(fault, reply);
+                         });
     };
-    with_channel(operation, std::move(ask));
+    with_channel(operation, std::move(send));
 }
 
 void client_core::get(proto::encoded_method method, operation_id operation, reply_callback done) {
@@ -128,27 +128,29 @@ void client_core::get(proto::encoded_method method, operation_id operation, repl
     });
     const auto known = std::find_if(getters_.begin(), getters_.end(),
                                     [&](const auto& each) { return each.second.queue == queue; });
-    auto ask = [self = shared_from_this(), method = std::move(method), queue = std::move(queue),
-                operation, done = std::move(done)](
-                   const failure& what, const std::shared_ptr<channel_core>& on) mutable {
-        if (what)
-            return done(what, nullptr);
-        const auto epoch = on->id().epoch;
-        ++self->getters_.try_emplace(epoch, getter{std::move(queue), on}).first->second.under_way;
-        on->request(std::move(method), operation,
-                    [self, where = on->id(), done = std::move(done)](
-                        const failure& fault, const proto::event::reply* reply) mutable {
-                        if (const auto found = self->getters_.find(where.epoch);
-                            found != self->getters_.end())
-                            --found->second.under_way;
-                        self->leave_getter(where, !fault);
-                        done(fault, reply);
-                    });
+    auto send = [self = shared_from_this(), method = std::move(method), queue = std::move(queue),
+                 operation,
+                 done = std::move(done)](const failure& open_fault,
+                                         const std::shared_ptr<channel_core>& channel) mutable {
+        if (open_fault)
+            return done(open_fault, nullptr);
+        const auto epoch = channel->id().epoch;
+        ++self->getters_.try_emplace(epoch, getter{std::move(queue), channel})
+              .first->second.under_way;
+        channel->request(std::move(method), operation,
+                         [self, channel_id = channel->id(), done = std::move(done)](
+                             const failure& fault, const proto::event::reply* reply) mutable {
+                             if (const auto found = self->getters_.find(channel_id.epoch);
+                                 found != self->getters_.end())
+                                 --found->second.under_way;
+                             self->leave_getter(channel_id, !fault);
+                             done(fault, reply);
+                         });
     };
     if (known != getters_.end())
-        ask({}, std::shared_ptr{known->second.on});
+        send({}, std::shared_ptr{known->second.on});
     else
-        with_channel(operation, std::move(ask));
+        with_channel(operation, std::move(send));
 }
 
 /// Gives a channel back when nothing on it is under way or unsettled.
@@ -157,9 +159,9 @@ void client_core::leave_getter(proto::channel_id which, bool is_sound) {
     if (found == getters_.end() || found->second.under_way != 0 ||
         session_->machine().unacknowledged_count(which) != 0)
         return;
-    const auto on = std::move(found->second.on);
+    const auto channel = std::move(found->second.on);
     getters_.erase(found);
-    put_aside(on, is_sound);
+    put_aside(channel, is_sound);
 }
 
 template <class Method>

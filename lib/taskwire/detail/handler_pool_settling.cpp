@@ -21,18 +21,18 @@ constexpr std::chrono::milliseconds deferral_min{10};
 /// Never mandatory: what that means for a direct reply differs from RabbitMQ 4.2 on. A closed
 /// channel is no failure: the request comes again.
 /// *Source*: RabbitMQ, release-notes/4.2.0.md.
-failure publish_reply(channel_core& on, const delivery& task, response answer) {
-    const auto asked = task.properties();
-    if (!asked.reply_to)
+failure publish_reply(channel_core& channel, const delivery& task, response answer) {
+    const auto request_properties = task.properties();
+    if (!request_properties.reply_to)
         return {};
-    const spec::basic::publish method{.routing_key = *asked.reply_to};
-    spec::basic::properties properties{.correlation_id = asked.correlation_id};
+    const spec::basic::publish method{.routing_key = *request_properties.reply_to};
+    spec::basic::properties properties{.correlation_id = request_properties.correlation_id};
     if (!answer.content_type.empty())
         properties.content_type = answer.content_type;
     if (!answer.headers.empty())
         properties.headers = answer.headers;
-    const auto fault = on.publish({method, properties}, offered_body{std::move(answer.body)});
-    const bool comes_again = on.reason() || fault.code == errc::channel_closed;
+    const auto fault = channel.publish({method, properties}, offered_body{std::move(answer.body)});
+    const bool comes_again = channel.reason() || fault.code == errc::channel_closed;
     return comes_again ? failure{} : fault;
 }
 
@@ -247,8 +247,8 @@ asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const del
                             operation, std::move(done));
     };
     mine.is_cancellable = true;
-    auto trying = initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
-    const failure outcome = co_await std::move(trying);
+    auto attempt = initiate<>(from_.core(), with_reason(asio::use_awaitable), start);
+    const failure outcome = co_await std::move(attempt);
     mine.is_cancellable = false;
     if (!is_sent) // there was no channel for it
         co_return reply(task, std::move(answer));
@@ -263,9 +263,9 @@ asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const del
 }
 
 void handler_pool::fail_call(const delivery& task, const failure& refusal) {
-    const auto why = "the reply cannot be sent: " + describe(refusal);
-    warn(why);
-    if (const auto fault = publish_reply(*consumer().channel(), task, error_response(why)))
+    const auto text = "the reply cannot be sent: " + describe(refusal);
+    warn(text);
+    if (const auto fault = publish_reply(*consumer().channel(), task, error_response(text)))
         warn("the error reply cannot be sent: " + describe(fault));
 }
 

@@ -76,7 +76,7 @@ unsigned process_mark::fork_depth_ = 0;
 
 void print_to_stderr(std::string_view text) {
     const auto line = "taskwire: " + printable(text) + '\n';
-    const signals_blocked meanwhile;
+    const signals_blocked blocked_signals;
     if (std::fputs(line.c_str(), stderr) != EOF || errno != EPIPE)
         return;
 #if !defined(_WIN32)

@@ -34,8 +34,8 @@ struct reply_queues::entry : address {
     void request(const Method& method, close_callback done) const {
         channel->request(
             proto::encode_method(method), 0,
-            [done = std::move(done)](const failure& what, const proto::event::reply*) mutable {
-                done(what);
+            [done = std::move(done)](const failure& fault, const proto::event::reply*) mutable {
+                done(fault);
             });
     }
 
@@ -169,20 +169,20 @@ void reply_queues::start_attempt(const entry_ptr& queue) {
     if (queue->state != entry::stage::idle || now() < queue->retry_at || !client_->is_connected())
         return;
     queue->state = entry::stage::busy;
-    client_->open_channel(0, [queue, then = deferred(&reply_queues::on_channel, queue)](
-                                 const failure& what, std::shared_ptr<channel_core> opened) {
+    client_->open_channel(0, [queue, on_opened = deferred(&reply_queues::on_channel, queue)](
+                                 const failure& fault, std::shared_ptr<channel_core> opened) {
         queue->channel = std::move(opened);
-        then(what);
+        on_opened(fault);
     });
 }
 
-void reply_queues::on_channel(const entry_ptr& queue, const failure& what) {
+void reply_queues::on_channel(const entry_ptr& queue, const failure& fault) {
     if (!is_needed(queue))
-        return what ? forget(queue) : remove(queue);
-    if (what.code == errc::channels_exhausted && queue->is_new)
-        return on_subscribed(queue, what);
-    if (what) // its reason is about the connection, and says nothing about the queue
-        return retry_later(queue, what);
+        return fault ? forget(queue) : remove(queue);
+    if (fault.code == errc::channels_exhausted && queue->is_new)
+        return on_subscribed(queue, fault);
+    if (fault) // its reason is about the connection, and says nothing about the queue
+        return retry_later(queue, fault);
     if (std::exchange(queue->may_exist, true))
         queue->unavailable_from = std::min(queue->unavailable_from, now() + silence_max);
     if (!queue->is_new) // declaring it again would hide the loss of its replies
@@ -192,32 +192,32 @@ void reply_queues::on_channel(const entry_ptr& queue, const failure& what) {
         deferred(&reply_queues::on_declared, queue));
 }
 
-void reply_queues::on_declared(const entry_ptr& queue, const failure& what) {
-    if (what) {
-        queue->may_exist = is_outage(what);
-        return on_subscribed(queue, what);
+void reply_queues::on_declared(const entry_ptr& queue, const failure& fault) {
+    if (fault) {
+        queue->may_exist = is_outage(fault);
+        return on_subscribed(queue, fault);
     }
     queue->consumer = std::make_shared<consumer_core>(
         client_->queue(), consumer_request{queue->name, reply_consuming});
     queue->consumer->start(queue->channel, 0, deferred(&reply_queues::on_subscribed, queue));
 }
 
-void reply_queues::on_subscribed(const entry_ptr& queue, const failure& what) {
-    if (is_outage(what)) {
-        if (what.code == errc::request_timed_out || proto::is_away_answer(reason_of(what)))
+void reply_queues::on_subscribed(const entry_ptr& queue, const failure& fault) {
+    if (is_outage(fault)) {
+        if (fault.code == errc::request_timed_out || proto::is_away_answer(reason_of(fault)))
             queue->unavailable_from = now();
-        return retry_later(queue, what);
+        return retry_later(queue, fault);
     }
     starting_until_ = {};
     queue->unavailable_from = never;
-    if (what) {
+    if (fault) {
         // If only a replacement is refused, the calls wait for the earlier queue.
         const bool is_reported =
             is_needed(queue) && (!queue->is_new || std::ranges::all_of(queues_, &entry::is_new));
         queue->release();
         queue->is_given_up = true;
         if (is_reported)
-            report_.on_lost(*queue, what, queue->is_new);
+            report_.on_lost(*queue, fault, queue->is_new);
         return;
     }
     queue->state = entry::stage::consuming;
@@ -227,37 +227,37 @@ void reply_queues::on_subscribed(const entry_ptr& queue, const failure& what) {
     report_.on_attempt(*queue, {});
 }
 
-void reply_queues::retry_later(const entry_ptr& queue, const failure& what) {
+void reply_queues::retry_later(const entry_ptr& queue, const failure& fault) {
     starting_until_ = {};
     queue->release();
     queue->retry_at = now() + queue->backoff.next();
     if (!queue->is_unavailable())
         queue->unavailable_from = never;
     if (is_needed(queue))
-        report_.on_attempt(*queue, what);
+        report_.on_attempt(*queue, fault);
 }
 
 /// When a subscription ends, the next attempt shows whether the queue is still there.
-void reply_queues::on_replies(const entry_ptr& queue, const failure& what, const delivery& first) {
+void reply_queues::on_replies(const entry_ptr& queue, const failure& fault, const delivery& first) {
     if (queue->state != entry::stage::consuming) // it is being deleted
         return;
-    if (what) {
+    if (fault) {
         queue->release();
-        queue->is_given_up = what.code == errc::message_too_large; // that reply would come again
+        queue->is_given_up = fault.code == errc::message_too_large; // that reply would come again
         if (queue->is_given_up)
-            report_.on_lost(*queue, what, false);
+            report_.on_lost(*queue, fault, false);
         return;
     }
-    const auto from = queue->consumer;
+    const auto consumer = queue->consumer;
     delivery_id last = first;
     report_.on_reply(first);
-    while (!is_stopped_ && from->has_ready()) {
-        const delivery next = from->take();
+    while (!is_stopped_ && consumer->has_ready()) {
+        const delivery next = consumer->take();
         last = next;
         report_.on_reply(next);
     }
-    from->settle(last.channel, spec::basic::ack{last.delivery_tag, true});
-    from->next(0, deferred(&reply_queues::on_replies, queue));
+    consumer->settle(last.channel, spec::basic::ack{last.delivery_tag, true});
+    consumer->next(0, deferred(&reply_queues::on_replies, queue));
 }
 
 /// An answer follows the deliveries on its channel. A second consumer is that of a lost connection,
@@ -270,18 +270,18 @@ void reply_queues::check_drained(std::function<void(bool)> done) {
         std::size_t left;
         bool is_drained = true;
     };
-    auto asked = queues_;
-    std::erase_if(asked,
+    auto checked_queues = queues_;
+    std::erase_if(checked_queues,
                   [](const entry_ptr& each) { return each->state != entry::stage::consuming; });
-    const auto all = std::make_shared<tally>(tally{std::move(done), asked.size()});
-    const auto count = [all](const failure& what, const proto::event::reply* answer) {
+    const auto totals = std::make_shared<tally>(tally{std::move(done), checked_queues.size()});
+    const auto count = [totals](const failure& fault, const proto::event::reply* answer) {
         using counts = spec::queue::declare_ok;
-        const auto found = what ? counts{} : proto::decoded<counts>(answer->arguments);
-        all->is_drained &= found.message_count == 0 && found.consumer_count == 1;
-        if (--all->left == 0)
-            all->done(all->is_drained);
+        const auto found = fault ? counts{} : proto::decoded<counts>(answer->arguments);
+        totals->is_drained &= found.message_count == 0 && found.consumer_count == 1;
+        if (--totals->left == 0)
+            totals->done(totals->is_drained);
     };
-    for (const entry_ptr& each : asked)
+    for (const entry_ptr& each : checked_queues)
         each->channel->request(
             proto::encode_method(spec::queue::declare{.queue = each->name, .passive = true}), 0,
             count);

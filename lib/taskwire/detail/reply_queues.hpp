@@ -73,11 +73,11 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     void update_later();
 
     void start_attempt(const entry_ptr& queue);
-    void on_channel(const entry_ptr& queue, const failure& what);
-    void on_declared(const entry_ptr& queue, const failure& what);
-    void on_subscribed(const entry_ptr& queue, const failure& what);
-    void retry_later(const entry_ptr& queue, const failure& what);
-    void on_replies(const entry_ptr& queue, const failure& what, const delivery& first);
+    void on_channel(const entry_ptr& queue, const failure& fault);
+    void on_declared(const entry_ptr& queue, const failure& fault);
+    void on_subscribed(const entry_ptr& queue, const failure& fault);
+    void retry_later(const entry_ptr& queue, const failure& fault);
+    void on_replies(const entry_ptr& queue, const failure& fault, const delivery& first);
     void remove(const entry_ptr& queue);
     void forget(const entry_ptr& queue, const failure& /*ignored*/ = {});
 

@@ -27,14 +27,14 @@ std::array<unsigned, 3> server_version(table_view server_properties) {
     if (is_other_product(server_properties))
         return {};
     const std::string_view text = text_of(server_properties, "version");
-    const char* at = text.data();
-    const char* const end = at + text.size();
+    const char* cursor = text.data();
+    const char* const end = cursor + text.size();
     std::array<unsigned, 3> result{};
     for (unsigned& part : result) {
-        const auto [after, fault] = std::from_chars(at, end, part);
+        const auto [after, fault] = std::from_chars(cursor, end, part);
         if (fault != std::errc{} || after == end || *after != '.')
             break;
-        at = after + 1;
+        cursor = after + 1;
     }
     return result;
 }

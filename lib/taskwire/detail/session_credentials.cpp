@@ -37,12 +37,13 @@ void session::renew_after(duration pause) {
 /// No operation waits for a renewal, so the provider's exception must not fail one.
 void session::renew() {
     const auto thrown = std::make_shared<failure>();
-    const auto guarded = [thrown, ask = options_.credentials_provider](proto::credentials& login) {
+    const auto guarded = [thrown,
+                          provider = options_.credentials_provider](proto::credentials& login) {
         try {
-            return ask(login);
-        } catch (const std::exception& what) {
+            return provider(login);
+        } catch (const std::exception& problem) {
             *thrown = failure_with(make_error_code(std::errc::operation_canceled),
-                                   std::string{"credentials_provider threw: "} + what.what());
+                                   std::string{"credentials_provider threw: "} + problem.what());
             return thrown->code;
         }
     };
@@ -62,10 +63,11 @@ void session::on_renewal(const failure& fault, const proto::credentials& fetched
         return end_renewal(fault);
     const spec::connection::update_secret method{fetched.password, "the token expires"};
     request({}, proto::encode_method(method), 0,
-            [this, expiry = fetched.expires_at](const failure& what, const proto::event::reply*) {
-                if (!what)
+            [this, expiry = fetched.expires_at](const failure& update_fault,
+                                                const proto::event::reply*) {
+                if (!update_fault)
                     options_.protocol.credentials.expires_at = expiry;
-                end_renewal(what);
+                end_renewal(update_fault);
             });
 }
 

@@ -6,8 +6,8 @@
 
 namespace taskwire::detail {
 
-task_request::task_request(kind of, std::string_view bytes, const task_options& options)
-    : operation(of),
+task_request::task_request(kind operation_kind, std::string_view bytes, const task_options& options)
+    : operation(operation_kind),
       body(bytes),
       id(options.id),
       type(options.type),
@@ -27,8 +27,8 @@ task_request::task_request(kind of, std::string_view bytes, const task_options& 
 failure task_request::check() const {
     constexpr std::chrono::years delay_max{100};
     constexpr std::chrono::days ttl_max{3650}; // RabbitMQ closes the channel for more
-    const auto invalid = [](const char* why) {
-        return failure_with(make_error_code(std::errc::invalid_argument), why);
+    const auto invalid = [](const char* text) {
+        return failure_with(make_error_code(std::errc::invalid_argument), text);
     };
     if (start.delay && start.at)
         return invalid("give a task either `delay` or `at`");
@@ -48,38 +48,38 @@ failure task_request::check() const {
     return {};
 }
 
-std::chrono::milliseconds task_request::timeout_or(std::chrono::milliseconds otherwise) const {
+std::chrono::milliseconds task_request::timeout_or(std::chrono::milliseconds fallback) const {
     using std::chrono::milliseconds;
     if (timeout || operation != kind::call)
-        return timeout.value_or(otherwise);
+        return timeout.value_or(fallback);
     auto delay = start.delay.value_or(milliseconds::zero());
     if (start.at)
         delay = std::max(
             delay, std::chrono::ceil<milliseconds>(*start.at - std::chrono::system_clock::now()));
-    return delay + std::min(otherwise, milliseconds::max() - delay);
+    return delay + std::min(fallback, milliseconds::max() - delay);
 }
 
 outgoing task_request::build(task_format::message_builder& builder, std::string_view reply_to,
                              std::string_view correlation_id) const {
-    task_format::task_overrides own{.properties = {.priority = priority, .message_id = id},
-                                    .routing_key = {},
-                                    .start = start,
-                                    .has_any = true};
+    task_format::task_overrides overrides{.properties = {.priority = priority, .message_id = id},
+                                          .routing_key = {},
+                                          .start = start,
+                                          .has_any = true};
     const std::string expiration = ttl ? std::to_string(ttl->count()) : "";
     if (ttl)
-        own.properties.expiration = expiration;
+        overrides.properties.expiration = expiration;
     if (!type.empty())
-        own.properties.type = type;
+        overrides.properties.type = type;
     if (!content_type.empty())
-        own.properties.content_type = content_type;
+        overrides.properties.content_type = content_type;
     if (!headers.empty())
-        own.properties.headers = headers.view();
+        overrides.properties.headers = headers.view();
     if (operation == kind::call) {
-        own.properties.reply_to = reply_to;
-        own.properties.correlation_id = correlation_id;
+        overrides.properties.reply_to = reply_to;
+        overrides.properties.correlation_id = correlation_id;
     }
     const auto message =
-        builder.build({.body = body, .overrides = &own}, std::chrono::system_clock::now());
+        builder.build({.body = body, .overrides = &overrides}, std::chrono::system_clock::now());
     return {message.method, message.properties, offered_body{body}};
 }
 

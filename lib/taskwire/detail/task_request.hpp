@@ -16,11 +16,11 @@ struct task_request {
     enum class kind { open, submit, call };
 
     task_request() = default;
-    task_request(kind of, std::string_view bytes, const task_options& options);
+    task_request(kind operation_kind, std::string_view bytes, const task_options& options);
 
     /// Fails if the options are out of range, or contradict each other.
     failure check() const;
-    std::chrono::milliseconds timeout_or(std::chrono::milliseconds otherwise) const;
+    std::chrono::milliseconds timeout_or(std::chrono::milliseconds fallback) const;
     /// The last two arguments are used only for a call.
     outgoing build(task_format::message_builder& builder, std::string_view reply_to,
                    std::string_view correlation_id) const;

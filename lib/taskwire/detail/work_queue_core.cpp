@@ -124,7 +124,7 @@ void work_queue_core::advance() {
 std::optional<work_queue_topology::declaration>
 work_queue_core::next_declaration(task_number number, const task_request& task) {
     auto next = topology_.next(task);
-    if (!next || next->of != work_queue_topology::role::delay ||
+    if (!next || next->queue_role != work_queue_topology::role::delay ||
         std::exchange(rechecked_for_, number) == number)
         return next;
     topology_.forget_work_queue();
@@ -145,11 +145,11 @@ bool work_queue_core::start_step(task_number number, const task_request& task) {
     } else if (!publisher_) {
         client_->open_publisher(
             task_publishing, step_,
-            [weak = weak_from_this(), then = deferred(&work_queue_core::end_step, number)](
-                const failure& what, std::shared_ptr<publisher_core> opened) {
+            [weak = weak_from_this(), on_opened = deferred(&work_queue_core::end_step, number)](
+                const failure& fault, std::shared_ptr<publisher_core> opened) {
                 if (const auto self = weak.lock()) // at once, so that closing finds it
                     self->publisher_ = std::move(opened);
-                then(what);
+                on_opened(fault);
             });
     } else if (task.operation != task_request::kind::open && !publisher_->admits(0)) {
         publisher_->ready(step_, deferred(&work_queue_core::on_room, number));
@@ -160,25 +160,25 @@ bool work_queue_core::start_step(task_number number, const task_request& task) {
 }
 
 /// After an outage the step is repeated; a refusal ends the task that needed it.
-void work_queue_core::end_step(task_number number, const failure& what) {
-    if (is_outage(what) && !unsent_.empty()) {
+void work_queue_core::end_step(task_number number, const failure& fault) {
+    if (is_outage(fault) && !unsent_.empty()) {
         backoff_timer_.expires_after(backoff_.next());
         return backoff_timer_.async_wait(deferred(&work_queue_core::on_backoff_over));
     }
     is_in_step_ = false;
     backoff_.reset();
-    if (const auto found = tasks_.find(number); what && found != tasks_.end())
-        fail(found, what);
+    if (const auto found = tasks_.find(number); fault && found != tasks_.end())
+        fail(found, fault);
 }
 
 /// Unlike `client_core::request`, this does not make the client declare the queue again later.
 void work_queue_core::send_request(proto::encoded_method method, close_callback done) {
     client_->open_channel(
         0, [self = shared_from_this(), method = std::move(method), done = std::move(done)](
-               const failure& what, const std::shared_ptr<channel_core>& side) mutable {
-            if (what.code == errc::channels_exhausted)
-                return done(what);
-            if (what) // its reason is about the connection, and says nothing about the queue
+               const failure& fault, const std::shared_ptr<channel_core>& side) mutable {
+            if (fault.code == errc::channels_exhausted)
+                return done(fault);
+            if (fault) // its reason is about the connection, and says nothing about the queue
                 return done({errc::connection_lost});
             self->topology_.set_version(task_format::version_of(side->owner().server_properties()));
             side->request(std::move(method), 0,
@@ -213,18 +213,18 @@ void work_queue_core::on_publisher_closed(const failure& /*ignored*/) {
     backoff_timer_.async_wait(deferred(&work_queue_core::on_backoff_over));
 }
 
-void work_queue_core::on_room(task_number number, const failure& what) {
+void work_queue_core::on_room(task_number number, const failure& fault) {
     if (publisher_->why_ended().get())
         publisher_ = nullptr;
-    end_step(number, what);
+    end_step(number, fault);
 }
 
 // --- confirms and replies
 
-void work_queue_core::publish(task_map::iterator which) {
-    auto& [number, task] = *which;
+void work_queue_core::publish(task_map::iterator position) {
+    auto& [number, task] = *position;
     if (task.request.operation == task_request::kind::open)
-        return complete(which, {});
+        return complete(position, {});
     unsent_.erase(number);
     task.publishing = next_operation();
     std::string_view reply_to;
@@ -292,9 +292,9 @@ bool work_queue_core::prepare_replies() {
     return replies_->prepare();
 }
 
-void work_queue_core::on_replies_lost(const reply_queues::address& lost, const failure& why,
+void work_queue_core::on_replies_lost(const reply_queues::address& lost, const failure& cause,
                                       bool is_new) {
-    fail_if(why, [&](const pending_task& task) {
+    fail_if(cause, [&](const pending_task& task) {
         return task.request.operation == task_request::kind::call &&
                task.reply_to.get() == (is_new ? nullptr : &lost);
     });

@@ -83,26 +83,26 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     std::optional<work_queue_topology::declaration> next_declaration(task_number number,
                                                                      const task_request& task);
     bool start_step(task_number number, const task_request& task);
-    void end_step(task_number number, const failure& what);
+    void end_step(task_number number, const failure& fault);
     void on_backoff_over(std::error_code /*stopped*/) { is_in_step_ = false; }
     void send_request(proto::encoded_method method, close_callback done);
     void on_declared(task_number number, const work_queue_topology::declaration& sent,
                      const failure& answer);
     void note_counts(const spec::queue::declare_ok& queue);
     void on_publisher_closed(const failure& /*ignored*/);
-    void on_room(task_number number, const failure& what);
+    void on_room(task_number number, const failure& fault);
 
-    void publish(task_map::iterator which);
+    void publish(task_map::iterator position);
     void on_outcome(task_number number, const publish_outcome& outcome);
     bool prepare_replies();
-    void on_replies_lost(const reply_queues::address& lost, const failure& why, bool is_new);
+    void on_replies_lost(const reply_queues::address& lost, const failure& cause, bool is_new);
     void accept(const delivery& reply);
 
     // work_queue_ending.cpp
-    void complete(task_map::iterator which, const failure& what, task_result result = {});
-    void fail(task_map::iterator which, const failure& why);
+    void complete(task_map::iterator position, const failure& fault, task_result result = {});
+    void fail(task_map::iterator position, const failure& cause);
     template <class Predicate>
-    void fail_if(const failure& why, Predicate matches);
+    void fail_if(const failure& cause, Predicate matches);
     failure explain_timeout(const pending_task& task) const;
     void expire(task_map::iterator late);
     void on_queue_checked(const failure& answer);
@@ -111,7 +111,7 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void close_when_idle(operation_id operation, close_callback done);
     void clean_up();
     void finish_closing(std::error_code /*stopped*/ = {});
-    void end(const failure& why);
+    void end(const failure& cause);
     void abandon();
 
     std::shared_ptr<client_core> client_;
@@ -168,10 +168,10 @@ auto work_queue_core::deferred(Member member, Bound... bound) {
 }
 
 template <class Predicate>
-void work_queue_core::fail_if(const failure& why, Predicate matches) {
+void work_queue_core::fail_if(const failure& cause, Predicate matches) {
     for (auto next = tasks_.begin(); next != tasks_.end();)
         if (const auto each = next++; matches(each->second))
-            fail(each, why);
+            fail(each, cause);
 }
 
 } // namespace taskwire::detail

@@ -17,29 +17,30 @@ constexpr std::chrono::seconds cleanup_timeout{5};
 
 // --- the end of an operation
 
-void work_queue_core::complete(task_map::iterator which, const failure& what, task_result result) {
-    auto& [number, task] = *which;
+void work_queue_core::complete(task_map::iterator position, const failure& fault,
+                               task_result result) {
+    auto& [number, task] = *position;
     if (state_ == state::closing && task.arrived != arrival::confirmed &&
         task.request.operation != task_request::kind::open && !unsubmitted_)
-        unsubmitted_ = what;
+        unsubmitted_ = fault;
     unsent_.erase(number);
     unaddressed_.erase(number);
     progress_waiters_.complete_all({});
     unconfirmed_bytes_ -= task.request.body.size();
     auto done = std::move(task.done);
-    tasks_.erase(which);
-    done.call_in_place(what, std::move(result));
+    tasks_.erase(position);
+    done.call_in_place(fault, std::move(result));
 }
 
 /// Stops publishing the task, and adds to the error whether it can still run.
-void work_queue_core::fail(task_map::iterator which, const failure& why) {
-    const pending_task& task = which->second;
+void work_queue_core::fail(task_map::iterator position, const failure& cause) {
+    const pending_task& task = position->second;
     if (task.request.operation == task_request::kind::open)
-        return complete(which, why);
+        return complete(position, cause);
     if (task.publishing != 0 && publisher_ && state_ != state::closed)
         publisher_->cancel(task.publishing);
-    close_reason reason = reason_of(why);
-    reason.code = why.code;
+    close_reason reason = reason_of(cause);
+    reason.code = cause.code;
     reason.text += (reason.text.empty() ? "task '" : "; task '") + printable(task.request.id);
     if (task.arrived == arrival::confirmed)
         reason.text += "' was submitted, and can still run";
@@ -47,7 +48,7 @@ void work_queue_core::fail(task_map::iterator which, const failure& why) {
         reason.text += "' is not confirmed, but may still run";
     else
         reason.text += "' was not submitted";
-    complete(which, {why.code, std::make_shared<const close_reason>(std::move(reason))});
+    complete(position, {cause.code, std::make_shared<const close_reason>(std::move(reason))});
 }
 
 failure work_queue_core::explain_timeout(const pending_task& task) const {
@@ -180,17 +181,17 @@ void work_queue_core::finish_closing(std::error_code /*stopped*/) {
     client_->allow_close(client_watch_, unsubmitted_);
 }
 
-void work_queue_core::end(const failure& why) {
+void work_queue_core::end(const failure& cause) {
     if (std::exchange(state_, state::closed) == state::closed)
         return;
     if (replies_)
         replies_->stop();
-    refusal_ = why;
+    refusal_ = cause;
     backoff_timer_.cancel();
     cleanup_timer_.cancel();
     tasks_.stop_watching();
     while (!tasks_.empty())
-        fail(tasks_.begin(), why);
+        fail(tasks_.begin(), cause);
     close_waiters_.complete_all({});
 }
 

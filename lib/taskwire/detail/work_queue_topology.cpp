@@ -66,7 +66,7 @@ failure work_queue_topology::on_answer(const declaration& sent, const failure& a
     const bool differs = reason_of(answer).text.find("inequivalent arg") != std::string::npos;
     state& known = states_[sent.queue.name()];
     bool is_usable = !answer;
-    switch (sent.of) {
+    switch (sent.queue_role) {
     case role::work:
         if (may_create_ && is_missing && sent.is_passive) {
             known = state::missing;

@@ -19,7 +19,7 @@ class work_queue_topology {
   public:
     enum class role { work, failed, delay, high_priority_delay };
     struct declaration {
-        role of;
+        role queue_role;
         task_format::planned_queue queue;
         bool is_passive = false;
     };

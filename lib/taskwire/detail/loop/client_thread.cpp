@@ -8,7 +8,7 @@
 namespace taskwire::detail {
 
 void client_thread::start(std::shared_ptr<void> owner) {
-    const signals_blocked meanwhile;
+    const signals_blocked blocked_signals;
     thread_ = std::thread{[this, owner = std::move(owner)] {
         run();
         io_.shutdown();

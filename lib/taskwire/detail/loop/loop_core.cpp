@@ -101,7 +101,7 @@ void loop_core::publish(outgoing message, publish_callback done) {
                        });
 }
 
-void loop_core::consume(std::uint64_t number, consumer_request wanted,
+void loop_core::consume(std::uint64_t number, consumer_request subscription,
                         loop_consumers::handlers program) {
     if (is_closing_)
         return program.on_end({errc::connection_closed});
@@ -113,16 +113,16 @@ void loop_core::consume(std::uint64_t number, consumer_request wanted,
         --consumer_count_;
         continue_closing();
     };
-    add_step(std::bind_front(&loop_core::open_consumer, this, number, std::move(wanted),
+    add_step(std::bind_front(&loop_core::open_consumer, this, number, std::move(subscription),
                              std::move(program)));
 }
 
-void loop_core::open_consumer(std::uint64_t number, const consumer_request& wanted,
+void loop_core::open_consumer(std::uint64_t number, const consumer_request& subscription,
                               const loop_consumers::handlers& program) {
-    const auto on_opened = [this, number, wanted, program](const failure& fault,
-                                                           std::shared_ptr<consumer_core> core) {
+    const auto on_opened = [this, number, subscription,
+                            program](const failure& fault, std::shared_ptr<consumer_core> core) {
         if (is_delayed_by_alarm(fault))
-            return open_consumer(number, wanted, program);
+            return open_consumer(number, subscription, program);
         if (fault)
             program.on_end(fault);
         else
@@ -132,7 +132,7 @@ void loop_core::open_consumer(std::uint64_t number, const consumer_request& want
     if (is_closing_)
         on_opened({errc::cancelled}, nullptr);
     else
-        client_->open_consumer(wanted, 0, on_opened);
+        client_->open_consumer(subscription, 0, on_opened);
 }
 
 /// The answer is awaited: on RabbitMQ 3.10, closing before it could drop earlier acknowledgements.

@@ -31,7 +31,8 @@ class loop_core {
     void start(close_callback on_closed);
     void request(proto::encoded_method method, reply_callback done);
     void publish(outgoing message, publish_callback done);
-    void consume(std::uint64_t number, consumer_request wanted, loop_consumers::handlers program);
+    void consume(std::uint64_t number, consumer_request subscription,
+                 loop_consumers::handlers program);
     void cancel(std::uint64_t number);
     /// Waits for the operations under way, and closes the connection.
     void close(std::chrono::milliseconds drain_timeout);
@@ -42,7 +43,7 @@ class loop_core {
     void add_step(callback<> step);
     void finish_step();
     void send(const proto::encoded_method& method, reply_callback done, unsigned attempt);
-    void open_consumer(std::uint64_t number, const consumer_request& wanted,
+    void open_consumer(std::uint64_t number, const consumer_request& subscription,
                        const loop_consumers::handlers& program);
     bool is_delayed_by_alarm(const failure& fault) const;
     bool is_drained() const;
