@@ -27,8 +27,9 @@ findings scan(std::string_view stream, std::size_t piece_size) {
     answer_scanner scanner;
     scanner.expect("t1");
     findings result;
-    for (std::size_t at = 0; at < stream.size(); at += piece_size) {
-        const std::string piece(stream.substr(at, piece_size)); // so that ASan sees a stale view
+    for (std::size_t offset = 0; offset < stream.size(); offset += piece_size) {
+        const std::string piece(
+            stream.substr(offset, piece_size)); // so that ASan sees a stale view
         result.add(scanner.feed(piece));
     }
     result.add(scanner.end());

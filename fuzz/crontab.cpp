@@ -10,17 +10,18 @@ using namespace taskwire;
 using namespace std::chrono_literals;
 namespace schedule = tools::schedule;
 
-void check_next_run(const schedule::recurrence& when, schedule::instant from) {
-    const schedule::instant next = when.next(from);
-    fuzz::hold(next > from, "the next run is later");
+void check_next_run(const schedule::recurrence& recurrence, schedule::instant start) {
+    const schedule::instant next = recurrence.next(start);
+    fuzz::hold(next > start, "the next run is later");
     if (next != schedule::instant::max())
-        fuzz::hold(when.next(next - 1s) == next && when.next(from + (next - from) / 2) == next,
+        fuzz::hold(recurrence.next(next - 1s) == next &&
+                       recurrence.next(start + (next - start) / 2) == next,
                    "a run does not depend on where the search starts");
 }
 
 void run(fuzz::input in) {
-    schedule::instant from{1'800'000'000s + in.octet() * 48h};
-    from += in.octet() * 677s;
+    schedule::instant start{1'800'000'000s + in.octet() * 48h};
+    start += in.octet() * 677s;
     const std::string_view text = in.rest();
     if (const auto stored = schedule::history::decode(text)) {
         const auto again = schedule::history::decode(stored->encode());
@@ -30,7 +31,7 @@ void run(fuzz::input in) {
         std::vector<std::string> warnings;
         const auto entries = schedule::parse_crontab(text, "file", {}, warnings);
         if (!entries.empty())
-            check_next_run(entries.back().when, from);
+            check_next_run(entries.back().when, start);
     } catch (const tools::usage_error& mistake) {
         fuzz::hold(std::string_view(mistake.what()).starts_with("file:"), "a mistake has a line");
     }

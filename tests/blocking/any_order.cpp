@@ -43,9 +43,9 @@ class program {
         std::vector<std::future<void>> threads;
         for (auto left = roll.between(1, 4); left > 0; --left)
             threads.push_back(
-                std::async(std::launch::async, [this, own = dice{roll.next()}]() mutable {
-                    for (auto steps = own.between(10, 80); steps > 0; --steps)
-                        tolerate([&] { act(own); });
+                std::async(std::launch::async, [this, thread_roll = dice{roll.next()}]() mutable {
+                    for (auto steps = thread_roll.between(10, 80); steps > 0; --steps)
+                        tolerate([&] { act(thread_roll); });
                 }));
         for (auto& each : threads)
             each.get();
@@ -78,9 +78,9 @@ class program {
         return shared_;
     }
     template <class Handle>
-    void set(Handle handles::* which, Handle value) {
+    void set(Handle handles::* member, Handle value) {
         const std::lock_guard locked{mutex_};
-        std::swap(shared_.*which, value);
+        std::swap(shared_.*member, value);
     }
 
     client_options options() {
@@ -115,48 +115,49 @@ class program {
     }
 
     void act(dice& roll) {
-        const auto now = get();
+        const auto current = get();
         const std::chrono::milliseconds within{roll.below(30)};
         const auto choice = roll.below(100);
-        if (choice < 40 && now.consumer.handle)
-            return use_consumer(now, roll, within);
+        if (choice < 40 && current.consumer.handle)
+            return use_consumer(current, roll, within);
         if (choice < 45) {
-            set(&handles::consumer, {now.client.open_consumer("jobs", {.prefetch_count = 4})});
+            set(&handles::consumer, {current.client.open_consumer("jobs", {.prefetch_count = 4})});
         } else if (choice < 52) {
-            set(&handles::publisher, now.client.open_publisher({.unconfirmed_count_max = 4}));
+            set(&handles::publisher, current.client.open_publisher({.unconfirmed_count_max = 4}));
             set(&handles::batch, blocking::batch{get().publisher});
         } else if (choice < 62) {
-            static_cast<void>(now.publisher.publish({}, {}, "m", within));
+            static_cast<void>(current.publisher.publish({}, {}, "m", within));
         } else if (choice < 74) {
-            now.batch.publish({}, {}, "m", within);
+            current.batch.publish({}, {}, "m", within);
         } else if (choice < 79) {
-            static_cast<void>(now.batch.wait(within));
+            static_cast<void>(current.batch.wait(within));
         } else if (choice < 82) {
-            set(&handles::rpc, now.client.open_rpc_client({}, within));
+            set(&handles::rpc, current.client.open_rpc_client({}, within));
         } else if (choice < 86) {
-            now.rpc.call({.routing_key = "jobs"}, {}, "m", within);
+            current.rpc.call({.routing_key = "jobs"}, {}, "m", within);
         } else if (choice < 90) {
-            now.client.request(spec::queue::declare{.queue = "jobs"}, within);
+            current.client.request(spec::queue::declare{.queue = "jobs"}, within);
         } else if (choice < 94) {
-            now.client.ack(now.client.request(spec::basic::get{.queue = "jobs"}, within).message);
+            current.client.ack(
+                current.client.request(spec::basic::get{.queue = "jobs"}, within).message);
         } else if (choice < 96) {
-            now.client.update_secret("secret", "expiry", within);
+            current.client.update_secret("secret", "expiry", within);
         } else if (choice < 99) {
-            roll.chance(50) ? now.publisher.close(within) : now.rpc.close(within);
+            roll.chance(50) ? current.publisher.close(within) : current.rpc.close(within);
         } else if (roll.chance(50)) {
-            now.client.request_stop();
+            current.client.request_stop();
         } else {
-            now.client.close(within);
+            current.client.close(within);
             is_closed_ = true;
         }
     }
 
-    void use_consumer(const handles& now, dice& roll, std::chrono::milliseconds within) {
-        const auto& consumer = now.consumer.handle;
+    void use_consumer(const handles& current, dice& roll, std::chrono::milliseconds within) {
+        const auto& consumer = current.consumer.handle;
         const auto choice = roll.below(20);
         if (choice == 0) {
             consumer.close(within);
-            *now.consumer.is_closed = true;
+            *current.consumer.is_closed = true;
         } else if (choice == 1) {
             consumer.cancel(within);
         } else if (choice == 2) {
@@ -167,7 +168,7 @@ class program {
             consumer.set_prefetch(static_cast<std::uint16_t>(roll.below(8)), within);
         } else {
             const bool is_over =
-                is_closed_ || *now.consumer.is_closed || now.client.stop_requested();
+                is_closed_ || *current.consumer.is_closed || current.client.stop_requested();
             const auto task = consumer.next_within(within);
             check(!task || !is_over, "no delivery is handed out after a close or a stop");
             if (task)

@@ -57,8 +57,8 @@ TEST_CASE("a token is renewed before it expires, also after a failure of the pro
             login.expires_at = std::chrono::system_clock::now() + 3s;
             return *count == 2 ? make_error_code(std::errc::io_error) : std::error_code{};
         };
-    played with{{}, options};
-    CHECK(with.far.expect<spec::connection::update_secret>()->new_secret == "token 3");
+    played pair{{}, options};
+    CHECK(pair.far.expect<spec::connection::update_secret>()->new_secret == "token 3");
 }
 
 TEST_CASE("a provider's exception in a renewal is logged, and fails no call") {
@@ -76,9 +76,9 @@ TEST_CASE("a provider's exception in a renewal is logged, and fails no call") {
             return std::error_code{};
         };
     auto warning = logged.get_future();
-    played with{{}, options};
+    played pair{{}, options};
     REQUIRE(warning.wait_for(20s) == std::future_status::ready);
-    CHECK_NOTHROW(static_cast<void>(with.near->read_counters()));
+    CHECK_NOTHROW(static_cast<void>(pair.near->read_counters()));
 }
 
 TEST_CASE_FIXTURE(mutual_tls, "a client certificate and its key can be in memory") {

@@ -341,9 +341,9 @@ TEST_CASE("no thread of the library takes a signal") {
 
 TEST_CASE("a signal for a forked child ends the child, and does not stop the parent" *
           doctest::skip(has_thread_sanitizer)) {
-    played with;
-    with.near->stop_on_signals({SIGUSR1});
-    const auto consumer = with.open_consumer();
+    played pair;
+    pair.near->stop_on_signals({SIGUSR1});
+    const auto consumer = pair.open_consumer();
     const pid_t child = ::fork();
     if (child == 0) {
         std::raise(SIGUSR1);
@@ -351,41 +351,41 @@ TEST_CASE("a signal for a forked child ends the child, and does not stop the par
     }
     const int status = status_of(child);
     CHECK((WIFSIGNALED(status) && WTERMSIG(status) == SIGUSR1));
-    with.deliver(1, "next");
+    pair.deliver(1, "next");
     CHECK(consumer.next().has_value());
-    CHECK(!with.near->stop_requested());
+    CHECK(!pair.near->stop_requested());
 }
 
 TEST_CASE("an inherited handle throws when it is used, but not when it is destroyed") {
-    played with;
-    auto consumer = with.open_consumer();
+    played pair;
+    auto consumer = pair.open_consumer();
     const pid_t child = ::fork();
     if (child == 0) {
         const bool throws = says(thrown_by([&] { return consumer.next_within(1ms); }), "fork");
         consumer = {};
-        with.near.reset();
+        pair.near.reset();
         ::_exit(throws ? 0 : 1);
     }
     CHECK(status_of(child) == 0);
-    with.deliver(1, "next");
+    pair.deliver(1, "next");
     CHECK(consumer.next().has_value());
 }
 
 // With libc++, cancellation crashes any program: glibc's unwinder does not match LLVM's.
 #if !defined(_LIBCPP_VERSION)
 TEST_CASE("a thread that waits for a delivery can be cancelled, and takes none along") {
-    played with{no_deputy};
-    const auto consumer = with.open_consumer();
-    with.deliver(1, "first");
-    const auto publisher = with.open_publisher();
+    played pair{no_deputy};
+    const auto consumer = pair.open_consumer();
+    pair.deliver(1, "first");
+    const auto publisher = pair.open_publisher();
     const blocking::batch batch{publisher};
     REQUIRE(consumer.next());
     batch.publish({}, {}, "leaves when a call waits");
     std::thread reader{[&] { static_cast<void>(consumer.next()); }};
-    with.far.expect_message();
+    pair.far.expect_message();
     ::pthread_cancel(reader.native_handle());
     reader.join();
-    with.deliver(2, "second");
+    pair.deliver(2, "second");
     CHECK(consumer.next_within(20s).value().body() == "second");
 }
 #endif

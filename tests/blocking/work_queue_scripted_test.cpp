@@ -10,46 +10,46 @@ namespace {
 
 /// A work queue whose broker the test plays.
 struct played_work_queue {
-    explicit played_work_queue(const client_options& options = {}) : with{{}, options} {
-        auto opening = aside([&] { return blocking::work_queue::open(*with.near, "q"); });
+    explicit played_work_queue(const client_options& options = {}) : pair{{}, options} {
+        auto opening = aside([&] { return blocking::work_queue::open(*pair.near, "q"); });
         accept_check_and_publisher();
         tasks = opening.get();
     }
-    ~played_work_queue() { with.far.reset(); }
+    ~played_work_queue() { pair.far.reset(); }
 
     void accept_close(std::uint16_t channel) {
-        with.far.expect<spec::channel::close>();
-        with.far.send(channel, spec::channel::close_ok{});
+        pair.far.expect<spec::channel::close>();
+        pair.far.send(channel, spec::channel::close_ok{});
     }
     void accept_check_and_publisher() {
-        const auto side = with.far.open_channel();
-        with.far.expect<spec::queue::declare>();
-        with.far.send(side, spec::queue::declare_ok{"q"});
+        const auto side = pair.far.open_channel();
+        pair.far.expect<spec::queue::declare>();
+        pair.far.send(side, spec::queue::declare_ok{"q"});
         accept_close(side);
-        played::accept_publisher(with.far);
+        played::accept_publisher(pair.far);
     }
     void expect_consume(std::uint16_t channel) {
-        with.far.expect<basic::qos>();
-        with.far.send(channel, basic::qos_ok{});
-        with.far.expect<basic::consume>();
+        pair.far.expect<basic::qos>();
+        pair.far.send(channel, basic::qos_ok{});
+        pair.far.expect<basic::consume>();
     }
     void accept_reply_queue(std::uint16_t channel) {
-        with.far.expect<spec::queue::declare>();
-        with.far.send(channel, spec::queue::declare_ok{});
+        pair.far.expect<spec::queue::declare>();
+        pair.far.send(channel, spec::queue::declare_ok{});
         expect_consume(channel);
-        with.far.send(channel, basic::consume_ok{"c"});
+        pair.far.send(channel, basic::consume_ok{"c"});
     }
     arrived_message confirm() {
-        auto task = with.far.expect_message();
-        with.far.send(task.channel, basic::ack{++sequence});
+        auto task = pair.far.expect_message();
+        pair.far.send(task.channel, basic::ack{++sequence});
         return task;
     }
     void reply(std::uint16_t channel, const arrived_message& task) {
-        with.far.send_message(channel, basic::deliver{"c", 1},
+        pair.far.send_message(channel, basic::deliver{"c", 1},
                               {.correlation_id = task.properties().correlation_id}, task.body);
     }
 
-    played with;
+    played pair;
     blocking::work_queue tasks;
     std::uint64_t sequence = 0;
 };
@@ -63,8 +63,8 @@ TEST_CASE_FIXTURE(played_work_queue,
     std::string_view cause = "the broker has an alarm, or queue 'q'";
     SUBCASE("if the broker is silent") {}
     SUBCASE("if the connection is lost") {
-        with.far.reset();
-        with.far = with.listener.accept();
+        pair.far.reset();
+        pair.far = pair.listener.accept();
         cause = "there is no connection (";
     }
     CHECK(says(thrown_by([&] { return tasks.call("", {.timeout = 10ms}); }), cause));
@@ -73,48 +73,48 @@ TEST_CASE_FIXTURE(played_work_queue,
 
 TEST_CASE_FIXTURE(played_work_queue, "a silent reply queue is replaced, and holds up no submit") {
     const auto early = tasks.start_call("early");
-    auto old_channel = with.far.open_channel();
+    auto old_channel = pair.far.open_channel();
     accept_reply_queue(old_channel);
     const auto first = confirm();
-    with.far.send(old_channel, spec::channel::close{541, "the node is down"});
-    with.far.expect<spec::channel::close_ok>();
-    old_channel = with.far.open_channel();
+    pair.far.send(old_channel, spec::channel::close{541, "the node is down"});
+    pair.far.expect<spec::channel::close_ok>();
+    old_channel = pair.far.open_channel();
     expect_consume(old_channel);
 
     const auto late = tasks.start_call("late");
     static_cast<void>(tasks.start_submit("submit"));
     CHECK(confirm().body == "submit");
-    const auto new_channel = with.far.open_channel();
+    const auto new_channel = pair.far.open_channel();
     accept_reply_queue(new_channel);
     const auto second = confirm();
     CHECK(second.properties().reply_to != first.properties().reply_to);
     reply(new_channel, second);
     CHECK(late.get().output() == "late");
-    with.far.send(old_channel, basic::consume_ok{"c"});
+    pair.far.send(old_channel, basic::consume_ok{"c"});
     reply(old_channel, first);
     CHECK(early.get().output() == "early");
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "a call fails at once if the broker allows no reply queue") {
     const auto call = tasks.start_call("");
-    with.far.open_channel();
-    with.far.expect<spec::queue::declare>();
-    with.far.send(0, spec::connection::close{541, "classic queues are disabled", 50, 10});
+    pair.far.open_channel();
+    pair.far.expect<spec::queue::declare>();
+    pair.far.send(0, spec::connection::close{541, "classic queues are disabled", 50, 10});
     CHECK(says(thrown_by([&] { return call.get(); }), "classic queues are disabled"));
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "a call that times out says that its queue is gone") {
     const auto first = tasks.start_call("");
-    accept_reply_queue(with.far.open_channel());
+    accept_reply_queue(pair.far.open_channel());
     confirm();
     const auto call = tasks.start_call("", {.timeout = 1s});
     confirm();
-    const auto side = with.far.open_channel();
-    CHECK(with.far.expect<spec::queue::declare>()->passive);
-    with.far.send(side, spec::channel::close{404, "NOT_FOUND - no queue 'q'", 50, 10});
-    const auto why = thrown_by([&] { return call.get(); });
-    CHECK(why.code() == errc::call_timed_out);
-    CHECK(says(why, "queue 'q' was deleted"));
+    const auto side = pair.far.open_channel();
+    CHECK(pair.far.expect<spec::queue::declare>()->passive);
+    pair.far.send(side, spec::channel::close{404, "NOT_FOUND - no queue 'q'", 50, 10});
+    const auto thrown = thrown_by([&] { return call.get(); });
+    CHECK(thrown.code() == errc::call_timed_out);
+    CHECK(says(thrown, "queue 'q' was deleted"));
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "a blocking submit waits for room, within its timeout") {
@@ -134,8 +134,8 @@ TEST_CASE_FIXTURE(played_work_queue, "a blocking submit waits for room, within i
 TEST_CASE_FIXTURE(played_work_queue, "a task waits for its queue's leader, on new channels") {
     const auto task = tasks.start_submit("", {.id = "m-1"});
     for (int i = 0; i < 2; ++i) {
-        const auto channel = with.far.expect_message().channel;
-        with.far.send(channel, basic::nack{1});
+        const auto channel = pair.far.expect_message().channel;
+        pair.far.send(channel, basic::nack{1});
         accept_close(channel);
         accept_check_and_publisher();
     }
@@ -148,57 +148,57 @@ TEST_CASE_FIXTURE(played_work_queue, "a large task without a confirm does not st
     confirm();
     const auto large = tasks.start_submit(std::string(5'000, 'x'));
     const auto next = tasks.start_submit("next");
-    with.far.expect_message();
+    pair.far.expect_message();
     CHECK_FALSE(next.wait_for(2s)); // it is held back for 5 s, the time limit of a read
-    const auto last = with.far.expect_message();
+    const auto last = pair.far.expect_message();
     CHECK(last.body == "next");
-    with.far.send(last.channel, basic::ack{3, true});
+    pair.far.send(last.channel, basic::ack{3, true});
     CHECK_NOTHROW(next.get());
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "closing the client does not wait for a call's long timeout") {
     auto opening =
-        aside([&] { return blocking::work_queue::open(*with.near, "q", {.timeout = 2s}); });
+        aside([&] { return blocking::work_queue::open(*pair.near, "q", {.timeout = 2s}); });
     accept_check_and_publisher();
     const auto brief = opening.get();
     const auto task = brief.start_call("", {.id = "m-1", .timeout = 1h});
-    CHECK(says(thrown_by([&] { with.near->close(); }), "task 'm-1'"));
+    CHECK(says(thrown_by([&] { pair.near->close(); }), "task 'm-1'"));
 }
 
 TEST_CASE("closing the client fails if the recovery gives up meanwhile") {
     client_options options;
     options.recovery.retry_refused_for = 0ms;
     played_work_queue queue{options};
-    played& with = queue.with;
+    played& pair = queue.pair;
     const auto call = queue.tasks.start_call("");
-    queue.accept_reply_queue(with.far.open_channel());
-    const auto channel = with.far.expect_message().channel;
+    queue.accept_reply_queue(pair.far.open_channel());
+    const auto channel = pair.far.expect_message().channel;
     const auto task = queue.tasks.start_submit("");
-    with.far.expect_message();
-    with.far.send(channel, basic::ack{1});
-    auto closing = aside([&] { with.near->close(); });
+    pair.far.expect_message();
+    pair.far.send(channel, basic::ack{1});
+    auto closing = aside([&] { pair.near->close(); });
     CHECK_THROWS(call.get()); // so the close has begun
-    with.far.reset();
-    with.far = with.listener.accept();
-    with.far.expect_header();
-    with.far.send_start();
-    with.far.expect<spec::connection::start_ok>();
-    with.far.send(0, spec::connection::close{403, "ACCESS_REFUSED - Login was refused", 0, 0});
-    with.far.expect<spec::connection::close_ok>();
-    with.far.hang_up();
+    pair.far.reset();
+    pair.far = pair.listener.accept();
+    pair.far.expect_header();
+    pair.far.send_start();
+    pair.far.expect<spec::connection::start_ok>();
+    pair.far.send(0, spec::connection::close{403, "ACCESS_REFUSED - Login was refused", 0, 0});
+    pair.far.expect<spec::connection::close_ok>();
+    pair.far.hang_up();
     CHECK(thrown_by([&] { closing.get(); }).code() == errc::login_refused);
 }
 
 TEST_CASE_FIXTURE(played_work_queue, "closing the client reports a task that is not confirmed") {
     const auto task = tasks.start_submit("", {.id = "m-1", .timeout = 1s});
-    CHECK(says(thrown_by([&] { with.near->close(); }), "task 'm-1' is not confirmed"));
+    CHECK(says(thrown_by([&] { pair.near->close(); }), "task 'm-1' is not confirmed"));
 }
 
 TEST_CASE_FIXTURE(played_work_queue,
                   "closing the client interrupts a thread whose task is unsent") {
     auto calling = aside([&] { return tasks.call("", {.id = "m-1", .timeout = 10s}); });
-    with.far.open_channel(); // for the reply queue, which it never gets
-    const auto closing = aside([&] { with.near->close(1s); });
+    pair.far.open_channel(); // for the reply queue, which it never gets
+    const auto closing = aside([&] { pair.near->close(1s); });
     CHECK(says(thrown_by([&] { return calling.get(); }), "task 'm-1' was not submitted"));
 }
 

@@ -22,7 +22,7 @@ struct with_work_queue {
     blocking::work_queue open(const work_queue_options& options = {},
                               table_view arguments = {}) const {
         peer.request(spec::queue::declare{.queue = name, .durable = true, .arguments = arguments});
-        return blocking::work_queue::open(own, name, options);
+        return blocking::work_queue::open(own_client, name, options);
     }
     delivery take() {
         if (!worker)
@@ -48,15 +48,15 @@ struct with_work_queue {
     }
     /// RabbitMQ closes the connection of whoever sets this flag.
     void reconnect() const {
-        const auto through = own.open_publisher();
-        CHECK_FALSE(through.publish({.immediate = true}, {}, "").confirmed());
-        CHECK(through.publish({}, {}, "").confirmed());
+        const auto sender = own_client.open_publisher();
+        CHECK_FALSE(sender.publish({.immediate = true}, {}, "").confirmed());
+        CHECK(sender.publish({}, {}, "").confirmed());
     }
 
     const char* variable = std::getenv("AMQP_URL");
     std::string url = variable != nullptr ? variable : "AMQP_URL is not set";
     std::string name = "tasks-" + detail::task_format::uuid_source{}.next();
-    blocking::client own{url};
+    blocking::client own_client{url};
     blocking::client peer{url};
     blocking::publisher replies = peer.open_publisher();
     blocking::consumer worker;
@@ -64,8 +64,8 @@ struct with_work_queue {
 
 asio::awaitable<work_queue> open_and_submit(std::string url, std::string name) {
     const auto options = client_options::from_uri(url);
-    const auto on = co_await client::open(co_await asio::this_coro::executor, options);
-    auto tasks = co_await work_queue::open(on, name);
+    const auto owner = co_await client::open(co_await asio::this_coro::executor, options);
+    auto tasks = co_await work_queue::open(owner, name);
     const auto id = co_await tasks.submit("first", {.id = "m-1"});
     CHECK(id == "m-1");
     co_return tasks;
@@ -106,12 +106,12 @@ TEST_CASE_FIXTURE(with_work_queue, "a submitted task has its id and its options"
 
 TEST_CASE_FIXTURE(with_work_queue, "calls with one id each get their own first reply") {
     const auto tasks = open();
-    const auto one = tasks.start_call("1", {.id = "same"});
-    const auto two = tasks.start_call("2", {.id = "same"});
+    const auto first_call = tasks.start_call("1", {.id = "same"});
+    const auto second_call = tasks.start_call("2", {.id = "same"});
     const auto first = take();
     const auto second = take();
     CHECK(reply_queue(first) == reply_queue(second));
-    CHECK_FALSE(one.is_ready());
+    CHECK_FALSE(first_call.is_ready());
     reply(second, "two",
           table{{"taskwire-error", "why"},
                 {"reply-status", 65},
@@ -119,11 +119,11 @@ TEST_CASE_FIXTURE(with_work_queue, "calls with one id each get their own first r
                 {"reply-stderr", "tail"}});
     reply(second, "again");
     reply(first, "one");
-    CHECK(one.get().ok());
-    CHECK(one.get().output() == "one");
-    CHECK(one.get().status() == -1);
-    CHECK(two.is_ready());
-    const auto failed = two.get();
+    CHECK(first_call.get().ok());
+    CHECK(first_call.get().output() == "one");
+    CHECK(first_call.get().status() == -1);
+    CHECK(second_call.is_ready());
+    const auto failed = second_call.get();
     CHECK_FALSE(failed.ok());
     CHECK(failed.id() == "same");
     CHECK(failed.output() == "two");
@@ -146,15 +146,16 @@ TEST_CASE_FIXTURE(with_work_queue, "a late reply is not taken for that of the ne
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error") {
-    CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, name); }), ".create = true"));
+    CHECK(says(thrown_by([&] { return blocking::work_queue::open(own_client, name); }),
+               ".create = true"));
     const auto tasks = open({.create = true});
     remove(name);
     CHECK(thrown_by([&] { return tasks.submit("", {.delay = 1s}); }).code() ==
           reply_code::not_found);
-    const auto why = thrown_by([&] { return tasks.submit(""); });
-    CHECK(why.code() == reply_code::not_found);
-    CHECK(says(why, "was deleted"));
-    CHECK(says(why, "was not submitted"));
+    const auto thrown = thrown_by([&] { return tasks.submit(""); });
+    CHECK(thrown.code() == reply_code::not_found);
+    CHECK(says(thrown, "was deleted"));
+    CHECK(says(thrown, "was not submitted"));
     open();
     CHECK_NOTHROW(tasks.submit(""));
 }
@@ -162,9 +163,9 @@ TEST_CASE_FIXTURE(with_work_queue, "a missing or deleted work queue is an error"
 TEST_CASE_FIXTURE(with_work_queue, "a full work queue is an error") {
     const auto tasks = open({}, table{{"x-max-length", 1}, {"x-overflow", "reject-publish"}});
     tasks.submit("");
-    const auto why = thrown_by([&] { return tasks.call(""); });
-    CHECK(why.code() == errc::nacked);
-    CHECK(says(why, "queue '" + name + "' may be full"));
+    const auto thrown = thrown_by([&] { return tasks.call(""); });
+    CHECK(thrown.code() == errc::nacked);
+    CHECK(says(thrown, "queue '" + name + "' may be full"));
 }
 
 TEST_CASE_FIXTURE(with_work_queue, "a delay queue with other arguments is not used") {
@@ -204,7 +205,8 @@ TEST_CASE_FIXTURE(with_work_queue, "a quorum reply queue gets the results, and i
 
 TEST_CASE_FIXTURE(with_work_queue, "a bad name or task is refused, and affects no other") {
     for (const auto& bad : {std::string{}, std::string(213, 'q')})
-        CHECK(says(thrown_by([&] { return blocking::work_queue::open(own, bad); }), "1 to 212"));
+        CHECK(says(thrown_by([&] { return blocking::work_queue::open(own_client, bad); }),
+                   "1 to 212"));
     CHECK(says(thrown_by([&] { return open({.timeout = 0s}); }), "must be positive"));
     CHECK(says(thrown_by([&] { return open({.task_count_max = 0}); }), "must be positive"));
     const auto tasks = open();
@@ -237,7 +239,7 @@ TEST_CASE_FIXTURE(with_work_queue,
         CHECK(says(thrown_by([&] { return tasks.submit(""); }), "the work queue is closed"));
     }
     SUBCASE("by the last handle") {
-        own = {};
+        own_client = {};
         tasks = {};
         call = {};
     }
@@ -247,7 +249,7 @@ TEST_CASE_FIXTURE(with_work_queue,
 
 TEST_CASE_FIXTURE(with_work_queue, "a call whose result nobody waits for is still submitted") {
     static_cast<void>(open().start_call("wanted"));
-    own = {};
+    own_client = {};
     CHECK(take().body() == "wanted");
 }
 
@@ -255,7 +257,7 @@ TEST_CASE_FIXTURE(with_work_queue, "a work queue ends with its client") {
     const auto tasks = open();
     const auto call = tasks.start_call("", {.timeout = 1h});
     const auto task = take();
-    own.close();
+    own_client.close();
     CHECK(thrown_by([&] { return call.get(); }).code() == errc::connection_closed);
     CHECK(thrown_by([&] { return tasks.submit(""); }).code() == errc::connection_closed);
     CHECK(thrown_by([&] { return open(); }).code() == errc::connection_closed);
@@ -267,7 +269,7 @@ TEST_CASE_FIXTURE(with_work_queue, "closing the client submits the started tasks
     for (int i = 0; i < 1'500; ++i)
         static_cast<void>(tasks.start_submit(""));
     const auto call = tasks.start_call("");
-    own.close();
+    own_client.close();
     CHECK(says(thrown_by([&] { return call.get(); }), "was submitted"));
     CHECK(peer.request(spec::queue::purge{.queue = name})->message_count == 1'501);
 }
@@ -310,11 +312,11 @@ TEST_CASE_FIXTURE(with_work_queue, "a pending call can be awaited for a while, a
 TEST_CASE_FIXTURE(with_work_queue, "a work queue bounds its tasks and their bytes") {
     open();
     asio::io_context io;
-    const auto on = run_until(
+    const auto owner = run_until(
         io, client::open(io.get_executor(), client_options::from_uri(url), asio::use_future));
-    const auto tasks =
-        run_until(io, work_queue::open(on, name, {.task_count_max = 2, .unconfirmed_bytes_max = 4},
-                                       asio::use_future));
+    const auto tasks = run_until(
+        io, work_queue::open(owner, name, {.task_count_max = 2, .unconfirmed_bytes_max = 4},
+                             asio::use_future));
     for (int round = 0; round < 2; ++round) {
         auto first = tasks.submit("123", {}, asio::use_future);
         auto too_large = tasks.submit("45", {}, asio::use_future);

@@ -22,38 +22,39 @@ class quorum_backlog : public serving {
 
     /// Deletes the queue when its consumer is gone, and returns how many messages were left.
     std::uint32_t delete_rest() {
-        const auto on = open_channel();
+        const auto control_channel = open_channel();
         const spec::queue::declare check{.queue = queue, .passive = true};
         const auto end = std::chrono::steady_clock::now() + patience;
-        while (take(on.request(check, use_future))->consumer_count > 0)
+        while (take(control_channel.request(check, use_future))->consumer_count > 0)
             REQUIRE(std::chrono::steady_clock::now() < end);
-        return take(on.request(spec::queue::delete_{.queue = queue}, use_future))->message_count;
+        return take(control_channel.request(spec::queue::delete_{.queue = queue}, use_future))
+            ->message_count;
     }
 };
 
-void acknowledge_and_close(const consumer& from, const auto& closed) {
+void acknowledge_and_close(const consumer& subscriber, const auto& closed) {
     std::vector<delivery_id> all(burst_size);
     for (delivery_id& each : all)
-        each = take(from.next(use_future));
+        each = take(subscriber.next(use_future));
     const auto burst = [&] {
         for (const delivery_id each : all)
-            from.ack(each, [](settle_result) {});
+            subscriber.ack(each, [](settle_result) {});
         return closed.close(use_future);
     };
-    take(take(asio::post(from.get_executor(), asio::use_future(burst))));
+    take(take(asio::post(subscriber.get_executor(), asio::use_future(burst))));
 }
 
 TEST_SUITE("consume") {
     TEST_CASE("a close keeps a burst of acknowledgements to a quorum queue") {
         quorum_backlog source;
         const consumer_options options{.prefetch_count = burst_size};
-        on_broker with;
+        on_broker broker;
         SUBCASE("of the consumer") {
-            const auto from = with.consume(source.queue, options);
-            acknowledge_and_close(from, from);
+            const auto subscriber = broker.consume(source.queue, options);
+            acknowledge_and_close(subscriber, subscriber);
         }
         SUBCASE("of the connection") {
-            acknowledge_and_close(with.consume(source.queue, options), with.near);
+            acknowledge_and_close(broker.consume(source.queue, options), broker.near);
         }
         SUBCASE("of the client") {
             restored other{shared_broker()};
@@ -65,23 +66,23 @@ TEST_SUITE("consume") {
 
     TEST_CASE("a drain keeps a burst of acknowledgements to a quorum queue") {
         quorum_backlog source;
-        const auto from = source.consume(source.queue, {.prefetch_count = burst_size});
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = burst_size});
         const spec::queue::declare check{.queue = source.queue, .passive = true};
         for (int i = 0; i < 2; ++i) // the second answer follows all deliveries
-            REQUIRE(take(from.request(check, use_future))->message_count == 0);
-        take(from.cancel(use_future));
+            REQUIRE(take(subscriber.request(check, use_future))->message_count == 0);
+        take(subscriber.cancel(use_future));
         int handled = 0;
-        take(from.run([&handled](const delivery&) { ++handled; }, {}, use_future));
+        take(subscriber.run([&handled](const delivery&) { ++handled; }, {}, use_future));
         CHECK(handled == burst_size);
         CHECK(source.delete_rest() == 0);
     }
 
     TEST_CASE("a drain does not fail because its auto-delete queue is gone") {
         serving source{{.exclusive = true, .auto_delete = true}};
-        const auto from = source.consume(source.queue, {.prefetch_count = burst_size});
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = burst_size});
         source.fill(burst_size);
-        take(from.cancel(use_future));
-        CHECK_NOTHROW(take(from.run([](const delivery&) {}, {}, use_future)));
+        take(subscriber.cancel(use_future));
+        CHECK_NOTHROW(take(subscriber.run([](const delivery&) {}, {}, use_future)));
     }
 }
 

@@ -50,8 +50,8 @@ class service : public restored {
 };
 
 /// All that the broker has sent to the consumer so far has arrived.
-void synchronise(const consumer& from, const std::string& queue) {
-    take(from.request(spec::queue::declare{.queue = queue, .passive = true}, use_future));
+void synchronise(const consumer& subscriber, const std::string& queue) {
+    take(subscriber.request(spec::queue::declare{.queue = queue, .passive = true}, use_future));
 }
 
 response reply_as_asked(const delivery& request) {
@@ -73,17 +73,17 @@ std::future<delivery> ask(const rpc_client& calls, std::string_view queue, std::
 
 TEST_SUITE("handler") {
     TEST_CASE("a reply that cannot be sent fails its own call, and the server goes on") {
-        serving with; // not even a client's consumer
-        auto running = with.consume(with.queue).run(reply_as_asked, {}, use_future);
-        const auto calls = take(rpc_client::open(with.near, {}, use_future));
+        serving source; // not even a client's consumer
+        auto running = source.consume(source.queue).run(reply_as_asked, {}, use_future);
+        const auto calls = take(rpc_client::open(source.near, {}, use_future));
         for (const auto* body : {"too large", "long content type"}) {
-            const auto refusal = failure_of(ask(calls, with.queue, body));
+            const auto refusal = failure_of(ask(calls, source.queue, body));
             CHECK(refusal.code() == errc::call_failed);
             CHECK(std::string{refusal.what()}.starts_with(
                 "the call failed on the server: the reply cannot be sent"));
         }
         for (int i = 0; i < 2; ++i) // on a side channel, then on the consumer's
-            CHECK(take(ask(calls, with.queue, "large")).body().size() == 1U << 20U);
+            CHECK(take(ask(calls, source.queue, "large")).body().size() == 1U << 20U);
         CHECK(!is_ready(running));
     }
 
@@ -130,15 +130,15 @@ TEST_SUITE("handler") {
         }
         mailbox handled;
         std::atomic<bool> is_repaired = false;
-        lasting_queue with{type};
-        with.fill(8);
+        lasting_queue source{type};
+        source.fill(8);
         const delivery_function handler = [&](const delivery& task) {
             if (task.body() < "5" && !is_repaired)
                 throw std::runtime_error{"cannot parse"};
             handled.put(task.body());
         };
-        const auto from = with.consume(with.queue);
-        from.run(handler, {.requeue_pause = 30ms}, use_future);
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(handler, {.requeue_pause = 30ms}, use_future);
         const auto next_few = [&handled](int count) {
             std::set<std::string> bodies;
             for (; count > 0; --count)
@@ -148,7 +148,7 @@ TEST_SUITE("handler") {
         CHECK(next_few(3) == std::set<std::string>{"5", "6", "7"});
         is_repaired = true;
         CHECK(next_few(5) == std::set<std::string>{"0", "1", "2", "3", "4"});
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
     }
 
     TEST_CASE("after an outage of all handlers, a success brings the deferred messages back") {
@@ -156,8 +156,8 @@ TEST_SUITE("handler") {
         mailbox failed_again;
         mailbox handled;
         std::atomic<bool> is_down = true;
-        serving with;
-        with.fill(count);
+        serving source;
+        source.fill(count);
         std::set<std::string> deferred;
         const delivery_function handler = [&](const delivery& task) {
             if (!is_down)
@@ -166,8 +166,8 @@ TEST_SUITE("handler") {
                 failed_again.put("");
             throw std::runtime_error{"the database is down"};
         };
-        const auto from = with.consume(with.queue);
-        from.run(handler, {.concurrency = count, .requeue_pause = 200ms}, use_future);
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(handler, {.concurrency = count, .requeue_pause = 200ms}, use_future);
         for (int i = 0; i < count; ++i)
             failed_again.next();
         is_down = false;
@@ -176,7 +176,7 @@ TEST_SUITE("handler") {
         while (bodies.size() < count && detail::now() < recovered + 15s)
             bodies.insert(handled.next());
         CHECK(bodies.size() == count);
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
     }
 
     TEST_CASE("messages that always fail are not retried for each success") {
@@ -187,8 +187,8 @@ TEST_SUITE("handler") {
             options.requeue_pause = 0ms;
         }
         mailbox handled;
-        serving with;
-        with.fill(count);
+        serving source;
+        source.fill(count);
         std::atomic<int> failures = 0;
         const delivery_function handler = [&](const delivery& task) {
             if (task.body().size() > 1)
@@ -196,31 +196,31 @@ TEST_SUITE("handler") {
             ++failures;
             throw std::runtime_error{"cannot parse"};
         };
-        const auto from = with.consume(with.queue);
+        const auto subscriber = source.consume(source.queue);
         const auto started = detail::now();
-        from.run(handler, options, use_future);
+        subscriber.run(handler, options, use_future);
         for (int i = 10; i < count; ++i)
             handled.next();
         // Each of the ten fails twice in about 19 pauses; one pause each would be 10 in 10 ms.
         CHECK(failures <= 50 + (detail::now() - started) / 4ms);
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
     }
 
     TEST_CASE("without deferral a failing message keeps its place") {
         mailbox seen;
-        serving with;
-        with.fill(2);
+        serving source;
+        source.fill(2);
         int failures = 0;
         const delivery_function handler = [&](const delivery& task) {
             seen.put(task.body());
             if (failures++ < 4)
                 throw std::runtime_error{"not yet"};
         };
-        const auto from = with.consume(with.queue);
-        from.run(handler, {.requeue_pause = 10ms, .deferred_count_max = 0}, use_future);
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(handler, {.requeue_pause = 10ms, .deferred_count_max = 0}, use_future);
         for (const auto* body : {"0", "0", "0", "0", "0", "1"})
             CHECK(seen.next() == body);
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
     }
 
     TEST_CASE("a handler that throws skips a message of a stream") {
@@ -236,36 +236,36 @@ TEST_SUITE("handler") {
         mailbox seen;
         lasting_queue events{"stream"};
         service reader;
-        const auto from = reader.consume(events.queue, {.arguments = offset});
-        synchronise(from, events.queue);
+        const auto subscriber = reader.consume(events.queue, {.arguments = offset});
+        synchronise(subscriber, events.queue);
         const delivery_function handler = [&](const delivery& event) {
             seen.put(event.body());
             if (event.body() == "1")
                 throw std::runtime_error{"cannot parse"};
         };
-        from.run(handler, options, use_future);
+        subscriber.run(handler, options, use_future);
         events.fill(3);
         for (const auto* body : {"0", "1", "2"})
             CHECK(seen.next() == body);
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
         CHECK(reader.reconnects() == 0);
     }
 
     TEST_CASE("a message that was copied from a stream is requeued like any other") {
         mailbox seen;
-        lasting_queue with;
+        lasting_queue source;
         const table headers{{"x-stream-offset", std::int64_t{5}}};
-        with.put("copy", {.headers = headers});
+        source.put("copy", {.headers = headers});
         const delivery_function fails_once = [&](const delivery& task) {
             seen.put(task.redelivered() ? "again" : "first");
             if (!task.redelivered())
                 throw std::runtime_error{"not yet"};
         };
-        const auto from = with.consume(with.queue);
-        from.run(fails_once, {.requeue_pause = 1ms}, use_future);
+        const auto subscriber = source.consume(source.queue);
+        subscriber.run(fails_once, {.requeue_pause = 1ms}, use_future);
         CHECK(seen.next() == "first");
         CHECK(seen.next() == "again");
-        take(from.drain(use_future));
+        take(subscriber.drain(use_future));
     }
 
     TEST_CASE("a consumer without x-stream-offset misses nothing in a pause or an outage") {
@@ -275,16 +275,16 @@ TEST_SUITE("handler") {
                 CAPTURE(is_stream);
                 lasting_queue events{is_stream ? "stream" : "classic"};
                 service reader{slow()};
-                const auto from =
+                const auto subscriber =
                     is_outage ? reader.consume(events.queue) : events.consume(events.queue);
                 if (is_outage)
                     reader.lose();
                 else
-                    take(from.pause(use_future));
+                    take(subscriber.pause(use_future));
                 events.put("meanwhile");
                 reader.near.reconnect_now();
-                take(from.resume(use_future));
-                CHECK(take(from.next(use_future)).body() == "meanwhile");
+                take(subscriber.resume(use_future));
+                CHECK(take(subscriber.next(use_future)).body() == "meanwhile");
             }
     }
 
@@ -301,11 +301,11 @@ TEST_SUITE("handler") {
             std::error_code opened;
             co_await gate.async_wait(asio::redirect_error(asio::use_awaitable, opened));
         };
-        const auto from = worker.consume(tasks.queue, {.prefetch_count = 3});
-        auto running = from.run(handler, {}, use_future);
+        const auto subscriber = worker.consume(tasks.queue, {.prefetch_count = 3});
+        auto running = subscriber.run(handler, {}, use_future);
         started.next();
-        auto draining = from.drain(use_future);
-        synchronise(from, tasks.queue);
+        auto draining = subscriber.drain(use_future);
+        synchronise(subscriber, tasks.queue);
         worker.lose();
         asio::post(gate.get_executor(), [&] { gate.expires_after(0s); });
         CHECK_NOTHROW(take(std::move(draining)));
@@ -316,22 +316,22 @@ TEST_SUITE("handler") {
     TEST_CASE("a drain during an outage is no error") {
         lasting_queue tasks;
         service worker{slow()};
-        const auto from = worker.consume(tasks.queue);
-        auto running = from.run(reply_as_asked, {}, use_future);
+        const auto subscriber = worker.consume(tasks.queue);
+        auto running = subscriber.run(reply_as_asked, {}, use_future);
         worker.lose();
-        CHECK_NOTHROW(take(from.drain(use_future)));
+        CHECK_NOTHROW(take(subscriber.drain(use_future)));
         CHECK_NOTHROW(take(std::move(running)));
     }
 
     TEST_CASE("a loss during close is no error") {
         lasting_queue tasks;
         service worker{slow()};
-        const auto from = worker.consume(tasks.queue);
-        auto running = from.run(reply_as_asked, {}, use_future);
+        const auto subscriber = worker.consume(tasks.queue);
+        auto running = subscriber.run(reply_as_asked, {}, use_future);
         asio::post(worker.near.get_executor(), [&] {
             // RabbitMQ closes the connection for a prefetch size.
-            from.request(spec::basic::qos{.prefetch_size = 1}, use_future);
-            from.close(use_future);
+            subscriber.request(spec::basic::qos{.prefetch_size = 1}, use_future);
+            subscriber.close(use_future);
         });
         worker.seen.lost();
         CHECK_NOTHROW(take(std::move(running)));
@@ -339,27 +339,29 @@ TEST_SUITE("handler") {
 
     TEST_CASE("a handler may wait for the drain, and its message is acknowledged") {
         asio::thread_pool threads{1};
-        serving with;
-        with.fill(1);
-        const auto from = with.consume(with.queue);
+        serving source;
+        source.fill(1);
+        const auto subscriber = source.consume(source.queue);
         const delivery_coroutine awaits = [&](const delivery&) -> asio::awaitable<void> {
-            co_await from.resume(); // it has been suspended before
-            co_await from.drain();
+            co_await subscriber.resume(); // it has been suspended before
+            co_await subscriber.drain();
         };
-        const delivery_function blocks = [&](const delivery&) { from.drain(use_future).get(); };
+        const delivery_function blocks = [&](const delivery&) {
+            subscriber.drain(use_future).get();
+        };
         const run_options options{.drain_timeout = 10s};
         std::future<void> running;
         SUBCASE("a coroutine on the strand") {
-            running = from.run(awaits, options, use_future);
+            running = subscriber.run(awaits, options, use_future);
         }
         SUBCASE("a coroutine on another thread") {
-            running = from.run(asio::bind_executor(threads, awaits), options, use_future);
+            running = subscriber.run(asio::bind_executor(threads, awaits), options, use_future);
         }
         SUBCASE("a function on another thread") {
-            running = from.run(asio::bind_executor(threads, blocks), options, use_future);
+            running = subscriber.run(asio::bind_executor(threads, blocks), options, use_future);
         }
         CHECK_NOTHROW(take(std::move(running)));
-        CHECK(with.count(with.queue) == 0);
+        CHECK(source.count(source.queue) == 0);
     }
 
     TEST_CASE("calls that wait for a thread do not start once their channel is closed") {
@@ -367,24 +369,24 @@ TEST_SUITE("handler") {
         mailbox go_on;
         std::atomic<int> count = 0;
         asio::thread_pool threads{1};
-        serving with;
-        with.fill(3);
+        serving source;
+        source.fill(3);
         const delivery_function blocks = [&](const delivery&) {
             if (++count > 1)
                 return;
             started.put("");
             go_on.next();
         };
-        const auto from = with.consume(with.queue, {.prefetch_count = 3});
-        auto running = from.run(asio::bind_executor(threads, blocks),
-                                {.concurrency = 3, .drain_timeout = 20ms}, use_future);
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = 3});
+        auto running = subscriber.run(asio::bind_executor(threads, blocks),
+                                      {.concurrency = 3, .drain_timeout = 20ms}, use_future);
         started.next();
-        synchronise(from, with.queue);
+        synchronise(subscriber, source.queue);
         SUBCASE("by the drain's timeout") {
-            CHECK(failure_of(from.drain(use_future)).code() == errc::drain_timed_out);
+            CHECK(failure_of(subscriber.drain(use_future)).code() == errc::drain_timed_out);
         }
         SUBCASE("by close") {
-            take(from.close(use_future));
+            take(subscriber.close(use_future));
         }
         go_on.put("");
         running.wait();
@@ -396,18 +398,18 @@ TEST_SUITE("handler") {
         mailbox started;
         mailbox go_on;
         asio::thread_pool threads{1};
-        serving with;
-        with.fill(4);
+        serving source;
+        source.fill(4);
         const delivery_function blocks = [&](const delivery& task) {
             started.put(task.body());
             go_on.next();
         };
-        const auto from = with.consume(with.queue, {.prefetch_count = 4});
-        from.run(asio::bind_executor(threads, blocks),
-                 {.concurrency = 2, .on_drain = on_drain::finish_started}, use_future);
+        const auto subscriber = source.consume(source.queue, {.prefetch_count = 4});
+        subscriber.run(asio::bind_executor(threads, blocks),
+                       {.concurrency = 2, .on_drain = on_drain::finish_started}, use_future);
         CHECK(started.next() == "0"); // "1" waits for the thread, the others for a place
-        auto draining = from.drain(use_future);
-        const auto other = with.consume(with.queue, {.no_ack = true});
+        auto draining = subscriber.drain(use_future);
+        const auto other = source.consume(source.queue, {.no_ack = true});
         std::set<std::string> returned;
         for (int i = 0; i < 3; ++i)
             returned.emplace(take(other.next(use_future)).body());
@@ -415,7 +417,7 @@ TEST_SUITE("handler") {
         CHECK(!is_ready(draining));
         go_on.put("");
         take(std::move(draining));
-        synchronise(other, with.queue);
+        synchronise(other, source.queue);
         CHECK(!take(other.next_within(0s, use_future)));
     }
 
@@ -435,10 +437,10 @@ TEST_SUITE("handler") {
         };
         for (const bool closes_client : {true, false}) {
             service worker;
-            const auto from = worker.consume(tasks.queue);
-            auto running = from.run(fails, {.requeue_pause = 1h}, use_future);
+            const auto subscriber = worker.consume(tasks.queue);
+            auto running = subscriber.run(fails, {.requeue_pause = 1h}, use_future);
             failed.next();
-            take(closes_client ? worker.near.close(use_future) : from.cancel(use_future));
+            take(closes_client ? worker.near.close(use_future) : subscriber.cancel(use_future));
             CHECK_NOTHROW(take(std::move(running)));
         }
     }
@@ -459,14 +461,14 @@ TEST_SUITE("handler") {
                     io.run_one_for(1ms);
                 return take(std::move(pending));
             };
-            const auto on =
+            const auto opened_connection =
                 finish(connection::connect(io.get_executor(), shared_broker(), use_future));
             const delivery_function blocks = [&](const delivery& task) {
                 started.set_value();
                 go_on.next();
                 body = task.body();
             };
-            finish(consumer::open(on, tasks.queue, {}, use_future))
+            finish(consumer::open(opened_connection, tasks.queue, {}, use_future))
                 .run(asio::bind_executor(threads, blocks), {}, [alive](std::error_code) {});
             finish(started.get_future());
         }

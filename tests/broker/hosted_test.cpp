@@ -53,19 +53,19 @@ void enable_oauth(const private_broker& node) {
         application:set_env(App, key_config, [{signing_keys, #{<<"k">> => {map, Key}}}]).')");
 }
 
-void check_oversized(on_broker& with, const publisher& to) {
-    const auto queue = with.new_queue();
+void check_oversized(on_broker& broker, const publisher& sender) {
+    const auto queue = broker.new_queue();
     std::vector<std::future<publish_outcome>> outcomes(300);
     const auto is_large = [](std::size_t index) { return index % 100 == 50; };
     for (std::size_t i = 0; i < outcomes.size(); ++i)
         outcomes[i] =
-            to.publish({.routing_key = queue}, {.delivery_mode = delivery_mode::persistent},
-                       std::string(is_large(i) ? 12'346 : 40 * i, 'x'), use_future);
+            sender.publish({.routing_key = queue}, {.delivery_mode = delivery_mode::persistent},
+                           std::string(is_large(i) ? 12'346 : 40 * i, 'x'), use_future);
     using kind = publish_outcome::kind;
     for (std::size_t i = 0; i < outcomes.size(); ++i)
         CHECK(take(std::move(outcomes[i])).what() ==
               (is_large(i) ? kind::refused : kind::confirmed));
-    CHECK(with.count(queue) == 297);
+    CHECK(broker.count(queue) == 297);
 }
 
 connect_options with_tokens(connect_options options, bool tells_expiry) {
@@ -80,14 +80,14 @@ connect_options with_tokens(connect_options options, bool tells_expiry) {
 }
 
 /// A channel caches its permissions, so each check takes a new one.
-bool may_publish(const client& on) {
-    const auto to = take(on.open_publisher({}, use_future));
-    return take(to.publish({}, {}, "", use_future)).confirmed();
+bool may_publish(const client& token_client) {
+    const auto sender = take(token_client.open_publisher({}, use_future));
+    return take(sender.publish({}, {}, "", use_future)).confirmed();
 }
 
-void check_tokens(const connect_options& where) {
-    restored informed{with_tokens(where, true)};
-    restored uninformed{with_tokens(where, false)};
+void check_tokens(const connect_options& options) {
+    restored informed{with_tokens(options, true)};
+    restored uninformed{with_tokens(options, false)};
     for (const auto end = clock::now() + 8s; clock::now() < end; std::this_thread::sleep_for(200ms))
         CHECK(may_publish(informed.near));
     CHECK(informed.seen.is_empty());

@@ -16,9 +16,9 @@ struct caller {
         if (started == count)
             return;
         const std::string body = std::to_string(++started);
-        const auto print = [this, tasks, body](const taskwire::failure& what,
+        const auto print = [this, tasks, body](const taskwire::failure& fault,
                                                const taskwire::task_result& result) {
-            std::cout << body + ' ' + (what ? describe(what) : result.error() + result.output()) +
+            std::cout << body + ' ' + (fault ? describe(fault) : result.error() + result.output()) +
                              '\n'
                       << std::flush;
             call_next(tasks);
@@ -46,14 +46,14 @@ int main(int argc, char** argv) try {
     options.recovery.pause_max = options.recovery.pause_first;
     asio::io_context io;
     taskwire::client::open(io.get_executor(), options,
-                           [&](std::error_code failed, const taskwire::client& on) {
+                           [&](std::error_code failed, const taskwire::client& client) {
                                if (failed)
                                    throw std::system_error{failed};
-                               taskwire::work_queue::open(on, argv[2], {}, start);
+                               taskwire::work_queue::open(client, argv[2], {}, start);
                            });
     io.run();
     return 0;
-} catch (const std::exception& what) {
-    std::cerr << what.what() << '\n';
+} catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
     return 1;
 }

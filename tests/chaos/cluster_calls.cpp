@@ -20,9 +20,9 @@ int main(int argc, char** argv) try {
         taskwire::work_queue::open(opening.get(), argv[2], {.timeout = timeout}, asio::use_future)
             .get();
     for (std::string body; std::getline(std::cin, body);) {
-        const auto print = [body](const taskwire::failure& what,
+        const auto print = [body](const taskwire::failure& fault,
                                   const taskwire::task_result& result) {
-            const std::string error = what                             ? describe(what)
+            const std::string error = fault                            ? describe(fault)
                                       : result.output() == body + '\n' ? ""
                                                                        : "wrong result";
             std::cout << body + ' ' + error + '\n' << std::flush;
@@ -30,7 +30,7 @@ int main(int argc, char** argv) try {
         tasks.call(body, {}, taskwire::with_reason(print));
     }
     return 0;
-} catch (const std::exception& what) {
-    std::cerr << what.what() << '\n';
+} catch (const std::exception& error) {
+    std::cerr << error.what() << '\n';
     return 1;
 }

@@ -66,8 +66,9 @@ class Caller:
         errors = [(number, error) for number, error, _ in self.ends
                   if error and "its reply queue has been down" not in error]
         assert not errors, (len(errors), errors[:3])
-        answered = {number: at for number, error, at in self.ends if not error}
-        slowest = max(answered.get(number, float("inf")) - at for number, at in enumerate(self.started) if at > down_at)
+        answered = {number: ended_at for number, error, ended_at in self.ends if not error}
+        slowest = max(answered.get(number, float("inf")) - started_at
+                      for number, started_at in enumerate(self.started) if started_at > down_at)
         print(f"  {self.name}: {len(answered)} of {len(self.started)} answered; new calls took up to {slowest:.1f} s",
               flush=True)
         return slowest

@@ -137,7 +137,7 @@ def main(cleanup, taskwire, broker_sh, mode, *more):
     ledger = read_ledger(nodes[0])
     missed = [run for run in range(min(ledger), max(ledger)) if run not in ledger]
     repeated = sum(len(ids) - 1 for ids in ledger.values())
-    late = [at - run for run, at in schedulers.confirmed().items()]
+    late = [confirmed_at - run for run, confirmed_at in schedulers.confirmed().items()]
     print(f"{mode} on {nodes[0].version()}, {dict(schedulers.faults)}: {len(ledger)} runs, {len(missed)} missed, "
           f"{repeated} repeated; late by {statistics.median(late):.3f} s (median), {max(late):.3f} s (maximum)")
     assert len(ledger) >= count and not missed, missed

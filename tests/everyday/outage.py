@@ -42,7 +42,7 @@ class Outage:
         self.down_time = time.monotonic()
         self.is_down.set()
         for trial in trials:
-            await trial.has_gone_on.wait()
+            await trial.awaits_node.wait()
         await asyncio.sleep(self.start_time + self.down_s - time.monotonic())
         self.end_time = time.monotonic()
         await asyncio.to_thread(self.fault.end, self.cluster)
@@ -61,7 +61,7 @@ class ClusterTrial(Trial):
     def __init__(self, outage, earlier_program, *arguments):
         super().__init__(*arguments)
         self.outage, self.earlier_program = outage, earlier_program
-        self.is_prepared, self.has_gone_on = asyncio.Event(), asyncio.Event()
+        self.is_prepared, self.awaits_node = asyncio.Event(), asyncio.Event()
         self.exposed = []  # the processes that are connected to the node when it is lost
         self.exposed_queues = []  # patterns of the queues that must be on that node
         self.cancelled = []  # names of tasks
@@ -89,7 +89,7 @@ class ClusterTrial(Trial):
 
     async def regain_node(self):
         """Returns when all jobs have come this far, and the cluster is whole again."""
-        self.has_gone_on.set()
+        self.awaits_node.set()
         await self.outage.is_over.wait()
 
     async def measure_next_start(self, column, workers):
@@ -121,15 +121,15 @@ class ClusterTrial(Trial):
             return self.outage.start_time + HANG_S - time.monotonic()
         return STEP_MAX_S
 
-    async def until(self, condition, what):
+    async def until(self, condition, awaited):
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(self.time_left()):
                 if await self.wait_for(condition, STEP_MAX_S):
                     return
-        self.give_up(what)
+        self.give_up(awaited)
 
-    def give_up(self, what):
-        self.findings.append(("hung", f"timed out waiting for {what}"))
+    def give_up(self, awaited):
+        self.findings.append(("hung", f"timed out waiting for {awaited}"))
         raise Aborted
 
     # Running a job.
@@ -139,7 +139,7 @@ class ClusterTrial(Trial):
             await super().execute()
         finally:
             self.is_prepared.set()
-            self.has_gone_on.set()
+            self.awaits_node.set()
         self.excuse_deliveries()
 
     async def url_for(self, process, user, node=0):

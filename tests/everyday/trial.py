@@ -164,13 +164,13 @@ class Trial:
         await self.settle()
         await self.stop(*workers)
 
-    def expect(self, what, found, expected):
+    def expect(self, subject, found, expected):
         if found != expected:
-            self.findings.append(("output", f"{what}: {str(found)[:200]}, expected {str(expected)[:200]}"))
+            self.findings.append(("output", f"{subject}: {str(found)[:200]}, expected {str(expected)[:200]}"))
 
-    async def until(self, condition, what):
+    async def until(self, condition, awaited):
         if not await self.wait_for(condition, PATIENCE_S):
-            self.findings.append(("hung", f"timed out waiting for {what}"))
+            self.findings.append(("hung", f"timed out waiting for {awaited}"))
             raise Aborted
 
     # Running a job.

@@ -35,7 +35,7 @@ taskwire::delivery delivery_with(const taskwire::spec::basic::properties& proper
 }
 
 /// A program that had its own overloads before the library did.
-namespace own {
+namespace program {
 
 std::ostream& operator<<(std::ostream& stream, const taskwire::publish_outcome& /*outcome*/) {
     return stream << "own outcome, ";
@@ -63,7 +63,7 @@ std::string print_all() {
     return stream.str();
 }
 
-} // namespace own
+} // namespace program
 
 } // namespace
 
@@ -80,7 +80,7 @@ TEST_CASE("an outcome is printed with its text, unless the program has its own o
     CHECK(printed(returned) == "returned: NO_ROUTE");
     CHECK(to_string(taskwire::publish_outcome{status::confirmed}) == "confirmed");
     CHECK(printed(static_cast<taskwire::on_cancel>(7)) == "invalid"); // NOLINT(*EnumCastOutOfRange)
-    CHECK(own::print_all() == "own outcome, own enumerator, own string");
+    CHECK(program::print_all() == "own outcome, own enumerator, own string");
 }
 
 TEST_CASE("a body is text or bytes") {

@@ -61,8 +61,8 @@ def compare(ours, fields, start):
     minute, hour, day, month, weekday = fields
 
     def merged(days_and_weekdays):
-        runs = {run for one, other in days_and_weekdays
-                for run in their_runs([minute, hour, str(one), month, other], start, day_or=False)}
+        runs = {run for each_day, each_weekday in days_and_weekdays
+                for run in their_runs([minute, hour, str(each_day), month, each_weekday], start, day_or=False)}
         return sorted(runs)[:RUN_COUNT]
 
     single_days = croniter.expand(f"* * {day} * *")[0][2]

@@ -5,14 +5,16 @@
 #include <taskwire/client.hpp>
 
 void send_task(void* context, const std::function<void(bool)>& done) {
-    const auto publish = [done](std::error_code, const taskwire::publisher& to) {
-        to.publish({}, {}, "task",
-                   [done, strand = to.get_executor()](const taskwire::publish_outcome& outcome) {
-                       done(outcome.confirmed() && strand.running_in_this_thread());
-                   });
+    const auto publish = [done](std::error_code, const taskwire::publisher& publisher) {
+        publisher.publish(
+            {}, {}, "task",
+            [done, strand = publisher.get_executor()](const taskwire::publish_outcome& outcome) {
+                done(outcome.confirmed() && strand.running_in_this_thread());
+            });
     };
-    taskwire::client::open(
-        static_cast<asio::io_context*>(context)->get_executor(),
-        taskwire::client_options::from_uri(std::getenv("AMQP_URL")),
-        [publish](std::error_code, const taskwire::client& on) { on.open_publisher({}, publish); });
+    taskwire::client::open(static_cast<asio::io_context*>(context)->get_executor(),
+                           taskwire::client_options::from_uri(std::getenv("AMQP_URL")),
+                           [publish](std::error_code, const taskwire::client& client) {
+                               client.open_publisher({}, publish);
+                           });
 }
