@@ -3,7 +3,7 @@
 
 #include "loop_relay.hpp"
 
-/// Qt discards an object's pending events with it, so none can reach a destroyed client.
+/// Qt discards pending events when their receiver is destroyed, so none reaches a destroyed client.
 class relay : public QObject {
   public:
     relay() { start_relay(client_); }

@@ -27,8 +27,9 @@ struct exiting_clients {
 };
 
 /// `std::exit` does not destroy a local client, so its threads would go on to use destroyed error
-/// categories. This ends them after the program's static objects, which may still need the client,
-/// and before the categories: see `category_keeper`.
+/// categories. This destructor stops the threads. It runs after those of the program's static
+/// objects, which may still need the client, and before the categories are destroyed: see
+/// `category_keeper`.
 struct thread_stopper {
     ~thread_stopper() {
         const detail::cancellation_deferred uninterrupted;
@@ -56,7 +57,7 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
     }
     client_core& core() const { return *held.core(); }
 
-    /// The core closes when its publishers and consumers have.
+    /// The client core closes only after its publishers and consumers have closed.
     void close_until(time_point deadline) {
         const shared_loop::visit locked{context->loop};
         if (!held)
@@ -70,8 +71,8 @@ struct client::state : detail::blocking_owner, std::enable_shared_from_this<stat
         waiting.until(deadline, /*is_stoppable=*/false);
     }
 
-    /// Writes the acknowledgements and messages that linger, and waits until the broker has read
-    /// them. The client stays open: closing it would throw in the program's other threads.
+    /// Flushes the buffered acknowledgements and messages, and waits until the broker has read
+    /// them. The client stays open, because closing it would make calls in other threads throw.
     void on_exit(time_point deadline) {
         const bool is_repeated = is_exiting.exchange(true);
         if (context->loop.is_entered())

@@ -23,7 +23,8 @@ publish_outcome not_sent(errc code, std::string text) {
 
 } // namespace
 
-/// Each reply in flight has a channel to itself, so one that the broker refuses costs no other.
+/// Each reply in flight has its own channel. If the broker refuses a reply and closes that channel,
+/// no other reply is lost.
 publish_outcome consumer::state::publish_reply(std::string_view address,
                                                const spec::basic::properties& properties,
                                                body_view body, timeout within) {
@@ -83,7 +84,7 @@ publish_outcome consumer::reply(const delivery& request, body_view body,
         ack(request);
     else if (needs_settling)
         reject(request, /*requeue=*/true);
-    // Without the permission no request can be answered, so the server must not go on taking them.
+    // A server without write permission can answer no request, so it must stop taking them.
     if (outcome.status() == publish_outcome::kind::refused &&
         outcome.code() == reply_code::access_refused)
         throw error{detail::failure_with(outcome.code(), "cannot reply: " + outcome.text())};

@@ -37,7 +37,7 @@ class TASKWIRE_VIEW body_view {
     body_view(Text&& text) : bytes_(as_view(std::forward<Text>(text))) {}
     /// From a pointer and a size.
     body_view(const char* text, std::size_t size) : bytes_(text, size) {}
-    /// The same for bytes.
+    /// From a pointer to bytes and a size.
     template <detail::byte_like Byte>
     body_view(const Byte* bytes, std::size_t size)
         : bytes_(reinterpret_cast<const char*>(bytes), size) {}

@@ -99,12 +99,13 @@ struct loop_client::state {
     detail::loop_core core;
 
     std::atomic<std::size_t> unconfirmed_count = 0;
-    std::atomic<std::size_t> unreported_confirm_count = 0; ///< among those
+    /// Of `unconfirmed_count`, the messages whose confirm has arrived but is not dispatched yet.
+    std::atomic<std::size_t> unreported_confirm_count = 0;
     std::atomic<std::uint64_t> last_consumer = 0;
     std::atomic<bool> is_closing = false;
     std::atomic<bool> is_closed = false;
     const detail::process_mark origin{};
-    /// `std::exit` does not destroy a local client.
+    /// Shuts the client down in `std::exit`, which does not destroy local variables.
     detail::exit_listener at_exit = [this](time_point deadline) { shut_down(deadline); };
 };
 

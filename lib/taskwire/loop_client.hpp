@@ -50,7 +50,7 @@ struct loop_options {
     std::chrono::milliseconds drain_timeout{5'000};
     /// One `dispatch` runs no more callbacks than this, but at least one.
     std::size_t dispatch_count_max = 256;
-    /// It starts no further callback after this time.
+    /// One `dispatch` starts no further callback after this time.
     std::chrono::milliseconds dispatch_time_max{5};
 };
 
@@ -99,9 +99,10 @@ class loop_client {
     /// *Errors*: passes a callback's exception on; the other callbacks stay due.
     bool dispatch();
 
-    /// Sends a method. What it declares or binds is restored after a loss, even if the loss
-    /// interrupts it. It waits for a connection for `client_options::request_wait` if that is set,
-    /// and otherwise for as long as the client tries to connect.
+    /// Sends a method. What it declares or binds is restored after a connection loss, even if the
+    /// loss interrupts the request. Without a connection, the request waits for
+    /// `client_options::request_wait` if that is set, and otherwise for as long as the client tries
+    /// to connect.
     template <proto::requestable Method>
     void request(const Method& method, callback<const failure&, reply<Method>> on_reply = {}) {
         static_assert(!std::same_as<Method, spec::basic::consume>, "use consume");
@@ -145,7 +146,7 @@ class loop_client {
     void ack_up_to(delivery_id message);
     /// Returns a delivery to its queue, or else discards or dead-letters it.
     void nack(delivery_id message, bool requeue);
-    /// The same with basic.reject.
+    /// Like `nack`, but sends basic.reject.
     void reject(delivery_id message, bool requeue);
 
     /// Stops deliveries at once, waits up to `drain_timeout` for replies and confirms, closes the

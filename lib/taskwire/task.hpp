@@ -18,13 +18,13 @@ namespace taskwire {
 struct work_queue_options {
     /// Creates the queue and its failed queue if the queue is missing.
     bool create = false;
-    queue_type type = queue_type::quorum; ///< of a queue that is created
-    /// For `open`, and for each task that has no timeout of its own.
+    queue_type type = queue_type::quorum; ///< the type of a queue that `create` creates
+    /// The timeout of `open`, and of each task that has no timeout of its own.
     std::chrono::milliseconds timeout{30'000};
-    /// Submits and calls that have not ended; a further one fails with errc::window_full. If this
-    /// is left at its default, the blocking API waits for room instead.
+    /// The limit on submits and calls in flight; a further one fails with errc::window_full. If
+    /// this is left at its default, the blocking API waits for room instead.
     std::size_t task_count_max = 100'000;
-    /// The same for the bytes of bodies that are not confirmed yet. One body may have any size.
+    /// Like `task_count_max`, for the total size of unconfirmed bodies. One body may have any size.
     std::size_t unconfirmed_bytes_max = std::size_t{64} << 20U;
     /// With `quorum`, results keep arriving while a node is down, but the broker has more work.
     queue_type reply_queue_type = queue_type::classic;
@@ -51,7 +51,7 @@ struct task_options {
 class task_result {
   public:
     task_result() = default;
-    /// Without a reply; not `ok`.
+    /// A result that has only the task's id. It is not `ok`.
     explicit task_result(std::string task_id) : id_(std::move(task_id)) {}
     task_result(std::string task_id, const delivery& reply);
 

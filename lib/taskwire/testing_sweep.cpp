@@ -27,7 +27,7 @@ std::optional<std::string> find_failure(const scenario& test, broker& fresh) {
     return reason;
 }
 
-/// The same, but a second thread shuts the broker down when the time is over.
+/// Like the overload above, but a second thread shuts the broker down after `timeout`.
 std::optional<std::string> find_failure(const scenario& test, broker& fresh, milliseconds timeout) {
     std::promise<void> finished;
     auto has_timed_out = std::async(std::launch::async, [&, end = finished.get_future()] {

@@ -22,17 +22,19 @@ struct blocking_task {
 namespace taskwire::blocking {
 namespace {
 
-/// The core keeps the deadlines: it knows what has become of the task.
+/// Blocking calls have no timeout of their own. The core enforces the deadlines, because it can
+/// report whether the task was submitted.
 constexpr auto until_it_ends = std::chrono::milliseconds::max();
 
 /// An exit waits for unconfirmed tasks until the connection has had no traffic for this long.
 constexpr std::chrono::seconds exit_silence_max{4};
-/// Bodies leave the buffers of the kernel or a tunnel unseen, so they get time for a slow link.
+/// The client sees no traffic while the kernel or a tunnel sends buffered bodies, so the exit
+/// allows them the time of a slow link.
 constexpr std::size_t slow_link_bytes_per_second = 32'000;
-/// The traffic may be only heartbeats, or that of other threads.
+/// Limits the whole wait, because heartbeats or other threads can cause traffic forever.
 constexpr std::chrono::seconds exit_submit_time_max{30};
 
-/// The listener belongs to the core, which goes on submitting after its last handle is gone.
+/// The core owns the exit listener, because it goes on submitting after its last handle is gone.
 struct blocking_work_queue_core : detail::work_queue_core {
     using work_queue_core::work_queue_core;
     std::shared_ptr<detail::exit_listener> at_exit;
@@ -67,7 +69,7 @@ void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owne
         waiting.until(deadline, /*is_stoppable=*/false);
         last = core->last_unconfirmed(last);
     }
-    owner->context->repeat_after_late_call(core->at_exit); // not after it has given up
+    owner->context->repeat_after_late_call(core->at_exit); // not after a timeout
 }
 
 } // namespace
@@ -75,7 +77,7 @@ void submit_at_exit(const std::weak_ptr<const detail::blocking_owner>& weak_owne
 template <class Result>
 Result pending<Result>::get() const {
     detail::blocking_call locked{queue_, until_it_ends};
-    const auto task = task_; // like the call, it outlives a global handle
+    const auto task = task_; // a global handle may be destroyed during the wait
     locked.linger();
     if (!task->has_ended)
         locked.demand("a task", task->waiting,

@@ -22,8 +22,8 @@ void post_calls_of(std::function<void(Arguments...)>& function, callback_thread&
 
 } // namespace
 
-/// Runs handlers on the callback thread, under the loop's lock. Its sockets and timers belong to
-/// the loop's reactor, which it keeps alive.
+/// An executor that runs handlers on the callback thread, under the loop's lock. Sockets and timers
+/// that use it belong to the loop's reactor, so it keeps the loop alive.
 class blocking_context::dial_executor {
   public:
     explicit dial_executor(std::shared_ptr<blocking_context> context) noexcept
@@ -33,7 +33,7 @@ class blocking_context::dial_executor {
     void execute(Function function) const {
         context_->callbacks.post([&loop = context_->loop, handler = std::move(function)]() mutable {
             const shared_loop::visit locked{loop};
-            auto local_handler = std::move(handler); // it is destroyed under the lock, too
+            auto local_handler = std::move(handler); // so it is destroyed under the lock
             local_handler();
         });
     }

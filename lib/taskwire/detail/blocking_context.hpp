@@ -23,23 +23,24 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
   public:
     explicit blocking_context(const blocking::timing& times);
 
-    /// Returns these options with callbacks that run on the callback thread, which it starts if
-    /// there are any.
+    /// Returns the options with their callbacks redirected to the callback thread. Starts that
+    /// thread if there are any callbacks.
     client_options adopt_callbacks(client_options options);
     /// Ends both threads and destroys all handlers. Queued callbacks may run until the deadline.
     void shut_down(time_point deadline, bool is_exiting);
 
-    /// For a running exit listener: it runs again if the exiting thread makes another call, as a
-    /// static destructor may. Calls of other threads do not prolong the exit. Needs the lock.
+    /// An exit listener calls this to be run again if the exiting thread makes another blocking
+    /// call, as a static destructor may. Calls of other threads do not prolong the exit. The caller
+    /// must hold the loop's lock.
     void repeat_after_late_call(std::weak_ptr<exit_listener> listener);
-    /// Needs the lock.
+    /// The caller must hold the loop's lock.
     void on_call() {
         if (!past_exit_listeners_.empty()) [[unlikely]]
             on_call_during_exit();
     }
 
-    /// A callback's request takes effect when it returns, so what it does next is visible to the
-    /// threads that stop.
+    /// If a callback requests the stop, it takes effect only when the callback returns. The threads
+    /// that stop therefore see everything that the callback has done.
     void request_stop();
     bool stop_requested() const;
 
@@ -54,7 +55,8 @@ class blocking_context : public std::enable_shared_from_this<blocking_context> {
     using credentials_provider = callback_host::credentials_provider;
     using credentials_callback = callback_host::credentials_callback;
 
-    /// Calls the provider, then `done` under the lock. Needs the lock.
+    /// Calls the provider on the callback thread, and then `done` under the loop's lock. The caller
+    /// must hold that lock.
     void fetch_credentials(credentials_provider provider, proto::credentials defaults,
                            credentials_callback done);
     void run_dial(callback<> job);

@@ -9,7 +9,7 @@
 
 namespace taskwire::detail {
 
-/// What the members of a blocking client need of its state.
+/// The part of a blocking client's state that its publishers, consumers and other handles use.
 struct blocking_owner : blocking_state {
     handle<client_core> held{};
 };
@@ -25,8 +25,8 @@ std::shared_ptr<State> make_blocking_state(Arguments&&... arguments) {
             }};
 }
 
-/// A publisher, consumer, RPC client or work queue of a blocking client. It closes in the
-/// background at its end.
+/// A publisher, consumer, RPC client or work queue of a blocking client. Destroying it starts a
+/// close in the background.
 template <class Core>
 struct blocking_member : blocking_state {
     blocking_member(std::shared_ptr<const blocking_state> owner, handle<Core> core_handle)
@@ -37,13 +37,14 @@ struct blocking_member : blocking_state {
     }
     Core& core() const { return *held.core(); }
 
-    /// Counts a message or settlement, and tells whether to write at once. Several threads keep the
-    /// broker busy as it is.
+    /// Counts a message or settlement. Returns true if it completes half of the window and should
+    /// be written at once. With several threads it returns false, because they keep the broker busy
+    /// anyway.
     bool completes_half(std::size_t window) {
         return !context->loop.is_shared() && halves.add(window);
     }
 
-    std::shared_ptr<const blocking_state> client; ///< keeps it open
+    std::shared_ptr<const blocking_state> client; ///< keeps the client open
     handle<Core> held;
     window_halves halves;
 };

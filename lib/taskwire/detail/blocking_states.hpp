@@ -13,7 +13,8 @@ struct publisher::state : detail::blocking_member<detail::publisher_core> {
 struct consumer::state : detail::blocking_member<detail::consumer_core> {
     using blocking_member::blocking_member;
 
-    /// With no delivery left the broker may be waiting for this very settlement.
+    /// The write is delayed only while further deliveries are buffered. Otherwise the broker may be
+    /// waiting for this settlement before it delivers more.
     template <class Method>
     static settle_result settle(const std::shared_ptr<state>& self, delivery_id message,
                                 const Method& method) {

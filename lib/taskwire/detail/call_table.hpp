@@ -13,7 +13,7 @@
 
 namespace taskwire::detail {
 
-/// Ascends from 1. In decimal it is the correlation id.
+/// Numbers the calls from 1. Its decimal form is the call's correlation id.
 using call_id = std::uint64_t;
 
 /// The calls in flight of an RPC client or a work queue, in the order of their start. A `Call` has

@@ -24,20 +24,21 @@ struct callback_host {
         fetch_credentials;
     /// Runs a job that calls `connect_options::dial`.
     std::function<void(callback<>)> run_dial;
-    /// The executor of a dial attempt. Its handlers do not overlap with that job. It stays valid
-    /// after the client's end, and then drops its handlers.
+    /// Returns the executor of a dial attempt. Its handlers never run concurrently with the job of
+    /// `run_dial`. The executor stays valid after the client has ended, and then drops its
+    /// handlers.
     std::function<strand()> make_dial_strand;
 };
 
-/// A `connect_options::dial` of our own. It runs none of the program's code, so a `loop_client`
-/// connects through it without waiting for the loop.
+/// A `connect_options::dial` that the library provides. It runs none of the program's code, so a
+/// `loop_client` connects through it without waiting for the loop.
 struct library_dial {
     std::function<void(const dial_attempt&)> connect;
 
     void operator()(const dial_attempt& attempt) const { connect(attempt); }
 };
 
-/// A callback's argument that outlives the call.
+/// The type in which a callback's argument is stored until the callback runs.
 template <class Argument>
 using stored = std::conditional_t<std::is_same_v<Argument, std::string_view>, std::string,
                                   std::remove_cvref_t<Argument>>;

@@ -7,7 +7,7 @@
 namespace taskwire::detail {
 namespace {
 
-/// What this thread is running a job of, if anything.
+/// The `callback_thread` whose job the current thread is running, if any.
 struct running_job {
     callback_thread* thread = nullptr;
     const callback_thread::after_job* after = nullptr;
@@ -16,8 +16,8 @@ constinit thread_local running_job current_job;
 
 } // namespace
 
-/// `std::exit` destroys the calling thread's thread-local objects before any static one, such as a
-/// global client.
+/// Detects that a job has called `std::exit`, which destroys the calling thread's thread-local
+/// objects before any static object, such as a global client.
 struct callback_thread::exit_detector {
     ~exit_detector() {
         const auto [thread, after] = std::exchange(current_job, {});

@@ -23,7 +23,7 @@ class callback_thread {
     /// Gets a job's exception, or null.
     using after_job = std::function<void(const std::exception_ptr&)>;
 
-    /// How long calls wait for a backlog of jobs, counted from its first job.
+    /// How long `catch_up` waits for a backlog of jobs, counted from the backlog's first job.
     static constexpr std::chrono::milliseconds catch_up_max{20};
     /// With more jobs waiting, the oldest notification is dropped.
     static constexpr std::size_t backlog_max = 10'000;
@@ -44,8 +44,8 @@ class callback_thread {
         if (is_busy_.load(std::memory_order_acquire)) [[unlikely]]
             wait_briefly();
     }
-    /// Runs the queued jobs until the deadline and drops the rest. Then it waits for a job that is
-    /// still running, unless it may abandon it.
+    /// Runs the queued jobs until the deadline and drops the rest. Unless `may_abandon` is set, it
+    /// then waits for a job that is still running.
     void finish(time_point deadline, bool may_abandon);
 
   private:

@@ -16,13 +16,13 @@ void client_core::open_channel(operation_id operation, channel_callback done) {
     session_->open_channel(operation, std::move(done));
 }
 
-/// Gives up the channel kept for requests when the broker allows no further one.
+/// Closes the spare request channel if the connection has reached its channel limit.
 void client_core::make_room() {
     if (spare_ && !session_->machine().has_free_channel())
         leave(std::exchange(spare_, nullptr));
 }
 
-/// A refusal closes its channel, so concurrent requests get one each.
+/// The broker refuses a request by closing its channel, so each concurrent request gets its own.
 void client_core::with_channel(operation_id operation, channel_callback use) {
     const auto idle = std::exchange(spare_, nullptr);
     if (idle && !idle->reason())
@@ -32,7 +32,7 @@ void client_core::with_channel(operation_id operation, channel_callback use) {
     open_channel(operation, std::move(use));
 }
 
-/// Keeps a sound channel for the next request.
+/// Keeps the channel as the spare for the next request if it is still usable; otherwise closes it.
 void client_core::put_aside(const std::shared_ptr<channel_core>& used, bool is_sound) {
     if (is_sound && !spare_ && !used->reason() && is_connected())
         spare_ = used;
@@ -153,7 +153,7 @@ void client_core::get(proto::encoded_method method, operation_id operation, repl
         with_channel(operation, std::move(send));
 }
 
-/// Gives a channel back when nothing on it is under way or unsettled.
+/// Releases a basic.get channel once it has no request in flight and no unsettled delivery.
 void client_core::leave_getter(proto::channel_id which, bool is_sound) {
     const auto found = getters_.find(which.epoch);
     if (found == getters_.end() || found->second.under_way != 0 ||

@@ -9,8 +9,9 @@ namespace {
 constexpr std::chrono::milliseconds commit_check_pause{10};
 constexpr std::chrono::seconds commit_time_max{1};
 
-/// The consumer is cancelled already, and any other barrier would take a message. But a quorum
-/// queue counts that consumer until its settlements are committed.
+/// Polls the queue's consumer count, because a quorum queue counts a cancelled consumer until its
+/// settlements are committed. The methods that make the channel wait for a commit do not help here:
+/// the consumer is already cancelled, and basic.get or basic.consume would take a message.
 class commit_wait : public std::enable_shared_from_this<commit_wait> {
   public:
     commit_wait(std::shared_ptr<consumer_core> consumer, close_callback done)

@@ -10,8 +10,8 @@ namespace taskwire::detail {
 /// quorum queue has not committed. See proto::pending_settlements.
 bool needs_commit_wait(const consumer_core& consumer);
 
-/// Calls back when the queue has committed them, or with the failure of a check. After a second it
-/// gives up, and closes the channel. Only on the strand.
+/// Calls `done` when the queue has committed the consumer's settlements, or when a check of the
+/// queue fails. After one second it gives up and closes the channel. Call it only on the strand.
 void wait_for_commit(std::shared_ptr<consumer_core> consumer, close_callback done);
 
 } // namespace taskwire::detail

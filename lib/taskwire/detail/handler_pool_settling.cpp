@@ -1,5 +1,5 @@
-// The part of handler_pool that replies to deliveries and settles them. One message must cost at
-// most itself: it neither blocks those behind it nor closes the channel over and over.
+// The part of handler_pool that replies to deliveries and settles them. A bad message must not
+// affect others: it neither blocks the messages behind it nor closes the channel over and over.
 #include <taskwire/detail/handler_pool.hpp>
 #include <taskwire/detail/rpc_reply.hpp>
 
@@ -18,8 +18,9 @@ constexpr std::chrono::milliseconds deferral_max = std::chrono::minutes{5};
 /// A shorter deferral would be over before the broker has sent the next message.
 constexpr std::chrono::milliseconds deferral_min{10};
 
-/// Never mandatory: what that means for a direct reply differs from RabbitMQ 4.2 on. A closed
-/// channel is no failure: the request comes again.
+/// A reply is never mandatory, because RabbitMQ 4.2 changed what that flag means for direct
+/// reply-to. A closed channel is not reported as a failure, because the broker redelivers the
+/// request.
 /// *Source*: RabbitMQ, release-notes/4.2.0.md.
 failure publish_reply(channel_core& channel, const delivery& task, response answer) {
     const auto request_properties = task.properties();
@@ -52,8 +53,8 @@ void handler_pool::acknowledge(const delivery& task) {
     settle(task, spec::basic::ack{task.delivery_tag()});
 }
 
-/// For a delivery that no handler has seen. One that may be from a stream waits for the channel to
-/// close.
+/// Requeues a delivery that no handler has seen. A delivery that may be from a stream is left
+/// unsettled until the channel closes.
 void handler_pool::give_back(const delivery& task) {
     if (!consumer().options().no_ack && !consumer().may_be_from_stream(task))
         consumer().settle(task.channel(), spec::basic::nack{task.delivery_tag(), false, true});
@@ -91,7 +92,8 @@ asio::awaitable<void> handler_pool::on_thrown(place& mine, const delivery& task,
         finish(spec::basic::reject{task.delivery_tag(), requeue});
 }
 
-/// An offset alone proves nothing: a message that was copied from a stream keeps it.
+/// The header x-stream-offset does not prove that the queue is a stream: a message that was copied
+/// from a stream keeps it.
 asio::awaitable<bool> handler_pool::is_from_stream(place& mine, const delivery& task) {
     if (!consumer().may_be_from_stream(task))
         co_return false;
@@ -114,9 +116,10 @@ asio::awaitable<void> handler_pool::pause(place& mine, const delivery& task) {
     co_await mine.pause.async_wait(asio::redirect_error(asio::use_awaitable, cut_short));
 }
 
-/// The broker requeues a message at the head of its queue, so others get through only while we
-/// hold it. Each further deferred delivery can cost a pause; waiting for twice that leaves half of
-/// the time to the others.
+/// Holds a failed delivery before requeueing it. The broker requeues a message at the head of its
+/// queue, so other messages get through only while we hold it. Each of the other deferred
+/// deliveries can take up one `requeue_pause`. Holding this one for twice their sum leaves half of
+/// the time to healthy messages.
 void handler_pool::defer(const delivery& task, bool was_early_retry) {
     const auto pauses = static_cast<std::chrono::milliseconds::rep>(2 * deferred_.size() + 1);
     const auto unit = std::clamp(options_.requeue_pause, deferral_min, deferral_max);
@@ -142,7 +145,7 @@ void handler_pool::defer(const delivery& task, bool was_early_retry) {
     consumer().renew_prefetch();
 }
 
-/// Messages have no identity, so the next redeliveries are taken for the early retries.
+/// A requeued message cannot be recognised, so the next redeliveries count as the early retries.
 bool handler_pool::count_early_retry(const delivery& task) {
     if (early_retries_ == 0 || !task.redelivered())
         return false;
@@ -150,9 +153,9 @@ bool handler_pool::count_early_retry(const delivery& task) {
     return true;
 }
 
-/// A success suggests that an outage is over, so each deferred delivery gets one early retry. Those
-/// that have failed it get another only when a redelivery succeeds, two for each: that spreads
-/// quickly if they succeed too, and stops if they do not.
+/// A success suggests that an outage is over, so each deferred delivery gets one early retry.
+/// Deliveries that have failed their early retry get another only when a redelivery succeeds, two
+/// of them per success. The retries then multiply quickly if they succeed, and stop if they fail.
 void handler_pool::on_success(const delivery& task) {
     count_early_retry(task);
     int further_retries = task.redelivered() ? 2 : 0;
@@ -168,13 +171,13 @@ void handler_pool::on_success(const delivery& task) {
         arm_deferred_timer();
 }
 
-/// Also forgets those that the broker has taken back.
+/// Requeues the deferred deliveries that are due, and forgets those whose channel has closed.
 void handler_pool::requeue_deferred(time_point due_by) {
     for (const auto& each : deferred_) {
         if (each.due > due_by)
             continue;
         consumer().settle(each.id.channel, spec::basic::reject{each.id.delivery_tag, true});
-        // The limit is for those that go to other consumers.
+        // The count is capped, because a retry that goes to another consumer never decrements it.
         if (each.is_brought_forward && early_retries_ < options_.deferred_count_max)
             ++early_retries_;
     }
@@ -202,15 +205,17 @@ void handler_pool::note_closed(const close_reason& why) {
         accepted_reply_size_ = 0;
 }
 
-/// If a reply makes the broker close the channel or the connection, its request comes again. To
-/// settle it first breaks that cycle, but a loss in between would lose the reply. So this needs a
-/// suspicion, or a direct reply, for which the bound holds across restarts.
+/// If a reply makes the broker close the channel or the connection, its request is redelivered, and
+/// the same happens again. Settling the request first breaks that cycle, but a connection loss in
+/// between would lose the reply. So this is done only for a redelivered request, and only if a
+/// reply may have caused the last close or the request uses direct reply-to. The second condition
+/// also holds across restarts of the program.
 bool handler_pool::settles_before_reply(const delivery& task) const {
     return is_repeated_direct_request(task) ||
            (suspects_replies_ && task.redelivered() && task.properties().reply_to);
 }
 
-/// On the consumer's channel, so that the broker takes the two in order.
+/// Both go on the consumer's channel, so that the broker handles the reply and settlement in order.
 template <class Method>
 void handler_pool::reply_and_settle(const delivery& task, response answer,
                                     const Method& settlement) {
@@ -227,8 +232,9 @@ void handler_pool::reply(const delivery& task, response answer) {
     reply_and_settle(task, std::move(answer), spec::basic::ack{task.delivery_tag()});
 }
 
-/// For a reply that is larger than any that the broker has accepted: a refusal then closes only the
-/// side channel. The answer to basic.qos shows that the broker has taken the reply before it.
+/// Sends a reply that is larger than any that the broker has accepted so far. If the broker refuses
+/// it, only the side channel closes. A basic.qos follows the reply, and its answer shows that the
+/// broker has accepted the reply.
 asio::awaitable<void> handler_pool::reply_on_side_channel(place& mine, const delivery& task,
                                                           response& answer) {
     if (!task.properties().reply_to || consumer().is_stale(task))

@@ -7,15 +7,16 @@
 
 namespace taskwire::detail {
 
-/// Chooses the certificate and key of a client's next login. Their files are read each time. If
-/// those fail, as in the middle of a rotation, the pair that has last logged in is tried.
+/// Chooses the certificate and key for a client's next login. Their files are read for each login.
+/// If that login fails, as in the middle of a rotation, the last pair that worked is tried.
 class login_certificate {
   public:
-    /// Returns the options with that pair in memory.
+    /// Returns the options with the chosen certificate and key loaded into memory.
     const tls_options& begin_login(const tls_options& configured);
     /// Returns true if the attempt should be repeated at once, with the earlier pair.
     bool end_login(const failure& fault);
-    /// Of the last attempt. The earlier pair may have expired, so its refusal does not count.
+    /// The result of the last login. A refusal of the earlier pair is ignored, because that pair
+    /// may have expired.
     const failure& outcome() const { return outcome_; }
 
   private:

@@ -98,7 +98,7 @@ void throw_unusable_handle(bool is_empty) {
 
 namespace {
 
-/// For all listeners together. A work queue with unconfirmed tasks can take longer.
+/// The time for all exit listeners together. A work queue with unconfirmed tasks can take longer.
 constexpr std::chrono::seconds exit_time_max{1};
 
 struct exit_listeners {
@@ -126,7 +126,8 @@ void run_exit_listeners() {
 
 void notify_at_exit(std::weak_ptr<exit_listener> listener) {
     [[maybe_unused]] static const int registered = std::atexit(run_exit_listeners);
-    // What is registered during exit runs next: when the current static destructor has returned.
+    // A function that is registered during exit runs as soon as the current static destructor
+    // returns.
     if (std::exchange(has_run_exit_listeners, false))
         static_cast<void>(std::atexit(run_exit_listeners));
     auto& listeners = per_process<exit_listeners>();

@@ -8,8 +8,8 @@
 
 #include <taskwire/types.hpp>
 
-/// What the library needs to be a good guest in a process: signal masks, thread cancellation, fork
-/// and exit.
+/// Helpers that keep the library from disturbing its host process: signal masks, thread
+/// cancellation, fork and exit.
 namespace taskwire::detail {
 
 /// Blocks signals in this thread, so that a thread started meanwhile leaves them to the program's
@@ -48,7 +48,7 @@ class cancellation_deferred {
 /// Prints "taskwire: TEXT" as one line. A pipe without a reader causes no SIGPIPE.
 void print_to_stderr(std::string_view text);
 
-/// Differs in a forked child. Async-signal-safe.
+/// Returns the id of the current process. It is async-signal-safe.
 long process_id();
 
 /// Remembers the process that has created it. Unlike `process_id`, checking makes no system call.
@@ -56,7 +56,7 @@ class process_mark {
   public:
     /// True in a forked child.
     bool is_inherited() const { return depth_ != fork_depth_; }
-    /// Call it before a mark is relied on.
+    /// Installs the fork handler. `is_inherited` detects only forks after this call.
     static void watch_forks();
 
   private:
@@ -64,7 +64,7 @@ class process_mark {
     unsigned depth_ = fork_depth_;
 };
 
-/// Throws the error for a handle that is empty, or else inherited.
+/// Throws the error for an empty handle, or for one that was inherited through fork.
 [[noreturn]] void throw_unusable_handle(bool is_empty);
 
 /// This process's instance of `T`, which is never destroyed. A forked child gets a new one: the

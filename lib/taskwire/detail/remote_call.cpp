@@ -19,8 +19,8 @@ struct remote_call::state {
     std::mutex mutex;
     remote_call* owner = nullptr; ///< nullptr once nobody waits; written only on the strand
     stage progress = stage::queued;
-    std::thread::id thread;            ///< of a plain function
-    asio::cancellation_slot coroutine; ///< of a coroutine
+    std::thread::id thread;            ///< identifies a plain handler
+    asio::cancellation_slot coroutine; ///< identifies a coroutine handler
 
     // Only the handler's thread uses these while it runs.
     delivery task;

@@ -28,7 +28,7 @@ class remote_call {
     asio::awaitable<bool> operator()(delivery& task, response& answer);
     /// Ends the call if it still waits for a thread.
     void withdraw();
-    /// Has the running handler made that request?
+    /// True if the running handler itself has requested this drain.
     bool is_source_of(const drain_request& request) const;
 
   private:

@@ -51,7 +51,8 @@ struct reply_queues::entry : address {
     proto::growing_pause backoff{update_interval, std::chrono::seconds{2}};
 };
 
-/// A callback for another core, which calls it inside a transition. So the member runs later.
+/// Wraps a member function as a callback for another core. Cores call back in the middle of a state
+/// transition, so the member function is queued and runs afterwards.
 template <class Member>
 auto reply_queues::deferred(Member member, entry_ptr queue) {
     return [weak = weak_from_this(), member, queue = std::move(queue)](auto&&... results) {
@@ -131,7 +132,7 @@ bool reply_queues::is_needed(const entry_ptr& queue) const {
     return !queue->is_new || queue == queues_.back();
 }
 
-/// Follows every event, and is repeated while a queue is being retried or retired.
+/// Runs after every event, and on a timer while a queue is being retried or retired.
 void reply_queues::update() {
     for (const entry_ptr& each : std::vector(queues_)) {
         if (!each->is_new && each->is_unavailable()) {
@@ -181,7 +182,8 @@ void reply_queues::on_channel(const entry_ptr& queue, const failure& fault) {
         return fault ? forget(queue) : remove(queue);
     if (fault.code == errc::channels_exhausted && queue->is_new)
         return on_subscribed(queue, fault);
-    if (fault) // its reason is about the connection, and says nothing about the queue
+    // A failure to open a channel concerns the connection, and says nothing about the queue.
+    if (fault)
         return retry_later(queue, fault);
     if (std::exchange(queue->may_exist, true))
         queue->unavailable_from = std::min(queue->unavailable_from, now() + silence_max);
@@ -260,8 +262,9 @@ void reply_queues::on_replies(const entry_ptr& queue, const failure& fault, cons
     consumer->next(0, deferred(&reply_queues::on_replies, queue));
 }
 
-/// An answer follows the deliveries on its channel. A second consumer is that of a lost connection,
-/// and holds replies until the broker notices the loss.
+/// Declares each queue passively on its consumer's channel, where the answer arrives after all
+/// earlier deliveries. A second consumer would belong to a lost connection, and holds replies until
+/// the broker notices that loss.
 void reply_queues::check_drained(std::function<void(bool)> done) {
     if (!is_ready() || !is_complete())
         return done(false);
@@ -298,7 +301,8 @@ void reply_queues::remove(const entry_ptr& queue) {
         return start_attempt(queue);
     queue->state = entry::stage::busy;
     queue->unavailable_from = now() + silence_max;
-    if (queue->consumer) // or the broker would cancel it, which is logged as a warning
+    // Cancel the consumer first. A cancel by the broker would be logged as a warning.
+    if (queue->consumer)
         queue->consumer->stop(0, [](const failure&) {});
     queue->request(spec::queue::delete_{.queue = queue->name},
                    deferred(&reply_queues::forget, queue));

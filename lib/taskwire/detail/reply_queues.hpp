@@ -14,11 +14,12 @@ namespace taskwire::detail {
 
 /// The reply queues of a `work_queue` or of `taskwire producer --wait`, with their consumers.
 ///
-/// A call gets a queue only while that has a consumer. A classic queue is on one node, so if all
-/// are unavailable, another one is declared. An earlier queue is retried for as long as a call may
-/// await a reply from it. The client does not restore these consumers: a silent queue would hold up
-/// its whole recovery. *Lifetimes*: the handlers are called until `stop`, and never inside a call
-/// of the owner. *Thread safety*: only on the strand.
+/// A call is assigned only a queue that has a consumer. A classic queue lives on one node, so if
+/// all reply queues are unavailable, a new one is declared. An earlier queue is retried for as long
+/// as a call may await a reply from it. The client does not restore these consumers, because a
+/// queue that does not answer would hold up its whole recovery.
+/// *Lifetimes*: the handlers are called until `stop`, and never inside a call of the owner.
+/// *Thread safety*: only on the strand.
 class reply_queues : public std::enable_shared_from_this<reply_queues> {
   public:
     /// What a call knows about its reply queue.
@@ -30,11 +31,12 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     struct handlers {
         /// The reply is acknowledged afterwards.
         std::function<void(const delivery&)> on_reply;
-        /// Time to call `prepare` again, if a call waits for that.
+        /// Called after each change, so that waiting calls can try `prepare` again.
         std::function<void()> on_change;
-        /// The result of each attempt to subscribe, unless it is `on_lost`.
+        /// Gets the result of each attempt to subscribe, unless that result goes to `on_lost`.
         std::function<void(const address&, const failure&)> on_attempt;
-        /// The queue is deleted, or cannot be set up if it `is_new`.
+        /// Called when a queue is given up, for example because it was deleted. With `is_new`, the
+        /// queue could not be set up.
         std::function<void(const address&, const failure&, bool is_new)> on_lost;
         /// May a call with this number, or a lower one, still await its reply?
         std::function<bool(std::uint64_t)> is_awaited_up_to;
@@ -44,7 +46,7 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
                  handlers report);
 
     bool is_ready() const { return current() != nullptr; }
-    /// Returns `is_ready`, and works towards that if it is false.
+    /// Returns `is_ready`. If that is false, it starts to set up a reply queue.
     bool prepare();
     /// The first queue is being set up, and nothing suggests an outage so far.
     bool is_starting() const { return now() < starting_until_; }
@@ -52,7 +54,7 @@ class reply_queues : public std::enable_shared_from_this<reply_queues> {
     std::shared_ptr<const address> assign(std::uint64_t call);
     /// True if every queue has its consumer.
     bool is_complete() const;
-    /// The last call that had been given a queue when one was unavailable; 0 if there is none.
+    /// The newest call whose reply queue has become unavailable; 0 if there is none.
     std::uint64_t last_stranded_call() const { return last_stranded_call_; }
     /// Calls back with true if all replies that the broker has accepted so far have arrived.
     void check_drained(std::function<void(bool)> done);

@@ -11,9 +11,9 @@ namespace taskwire::detail {
 /// The reply that makes a call fail with errc::call_failed and this text.
 response error_response(std::string_view text);
 
-/// True for a redelivered request with a direct reply-to. It is settled before its reply is sent,
-/// because that reply may have closed the last connection: RabbitMQ 3.10 does so for a name that it
-/// cannot decode. A direct reply is at-most-once anyway.
+/// True for a redelivered request with a direct reply-to. Such a request is settled before its
+/// reply is sent, because the previous reply may have closed the connection: RabbitMQ 3.10 closes
+/// it for an address that it cannot decode. A direct reply is at-most-once anyway.
 /// *Source*: RabbitMQ 3.10, rabbit_direct_reply_to.erl, decode_reply_to_v2.
 bool is_repeated_direct_request(const delivery& request);
 

@@ -13,8 +13,8 @@ std::string_view text_of(table_view properties, std::string_view name) {
     return field ? field->as_string().value_or("") : "";
 }
 
-/// An operator can rename RabbitMQ (rabbit_reader.erl, server_properties), so its platform counts,
-/// too.
+/// An operator can change RabbitMQ's product name (rabbit_reader.erl, server_properties), so any
+/// broker on the Erlang platform counts as RabbitMQ.
 bool is_other_product(table_view properties) {
     const std::string_view product = text_of(properties, "product");
     return !product.empty() && product.find("RabbitMQ") == std::string_view::npos &&

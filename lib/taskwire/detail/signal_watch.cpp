@@ -47,7 +47,7 @@ struct signal_target {
 };
 constinit std::array<signal_target, NSIG> signal_targets;
 
-/// The other side.
+/// The read ends of the pipes, with the number of watches of each signal.
 struct signal_sources {
     struct source {
         int read_end = -1;

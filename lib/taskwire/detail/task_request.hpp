@@ -10,9 +10,9 @@
 
 namespace taskwire::detail {
 
-/// The arguments of an operation of a work queue, with their bytes.
+/// The arguments of a work queue's operation. It owns copies of the body and the options.
 struct task_request {
-    /// `open` has no task: it ends where a task would be published.
+    /// `open` has no task: it declares the queues, and ends when a task could be published.
     enum class kind { open, submit, call };
 
     task_request() = default;
@@ -35,7 +35,8 @@ struct task_request {
     std::optional<std::chrono::milliseconds> ttl;
     std::optional<std::chrono::milliseconds> timeout;
     std::optional<std::uint8_t> priority;
-    bool blocks_thread = false; ///< so its failure cannot go unnoticed
+    /// True if a thread waits in `submit` or `call`, so that a failure cannot go unnoticed.
+    bool blocks_thread = false;
 };
 
 } // namespace taskwire::detail

@@ -9,7 +9,8 @@
 /// Finds the certificates that the operating system trusts.
 namespace taskwire::detail {
 
-/// Adds them to `store`. Returns false if OpenSSL fails; it is no failure if there are none.
+/// Adds the system's trusted certificates to `store`. Returns false if OpenSSL fails; finding no
+/// certificates is not a failure.
 bool load_system_certificates(X509_STORE* store);
 
 /// If `store`, loaded according to `options`, trusts no certificate at all, returns where they were

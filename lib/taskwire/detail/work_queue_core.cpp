@@ -9,7 +9,8 @@
 namespace taskwire::detail {
 namespace {
 
-/// Tasks have their own deadlines. The publisher's only replaces a channel that confirms nothing.
+/// Tasks have their own deadlines, so `confirm_timeout` is long. It only serves to replace a
+/// channel that confirms nothing.
 constexpr publisher_options task_publishing{.confirm_timeout = std::chrono::minutes{10},
                                             .on_loss = on_loss::publish_again};
 constexpr std::chrono::milliseconds election_pause{500};
@@ -120,7 +121,8 @@ void work_queue_core::advance() {
         clean_up();
 }
 
-/// A delay queue accepts tasks even if its work queue was deleted, so that is checked again first.
+/// A delay queue accepts tasks even if its work queue was deleted. So the work queue is checked
+/// again before a delay queue is declared.
 std::optional<work_queue_topology::declaration>
 work_queue_core::next_declaration(task_number number, const task_request& task) {
     auto next = topology_.next(task);
@@ -131,7 +133,7 @@ work_queue_core::next_declaration(task_number number, const task_request& task) 
     return topology_.next(task);
 }
 
-/// Returns false if the task lacks nothing.
+/// Starts the next step that the task needs. Returns false if it can be published now.
 bool work_queue_core::start_step(task_number number, const task_request& task) {
     if (std::exchange(needs_new_channel_, false) && publisher_) {
         publisher_->close(step_, deferred(&work_queue_core::on_publisher_closed));
@@ -178,7 +180,8 @@ void work_queue_core::send_request(proto::encoded_method method, close_callback 
                const failure& fault, const std::shared_ptr<channel_core>& side) mutable {
             if (fault.code == errc::channels_exhausted)
                 return done(fault);
-            if (fault) // its reason is about the connection, and says nothing about the queue
+            // A failure to open a channel concerns the connection, not the queue.
+            if (fault)
                 return done({errc::connection_lost});
             self->topology_.set_version(task_format::version_of(side->owner().server_properties()));
             side->request(std::move(method), 0,
@@ -241,9 +244,10 @@ void work_queue_core::publish(task_map::iterator position) {
                         deferred(&work_queue_core::on_outcome, number));
 }
 
-/// The broker also nacks or returns a task while its queue is unavailable. So the task is published
-/// once more, after its queues have answered, and for as long as its queue may lack a leader.
-/// A channel that has met such a queue nacks every message until the old leader's node is back.
+/// The broker also nacks or returns a task while its queue is unavailable. So such a task is
+/// published once more after its queues have been checked, and again for as long as its queue may
+/// lack a leader. A nack also replaces the channel: one that has published to a leaderless queue
+/// nacks every message until the old leader's node is back.
 /// Source: RabbitMQ 3.10.8, rabbit_fifo_client.erl, enqueue/3.
 void work_queue_core::on_outcome(task_number number, const publish_outcome& outcome) {
     const auto found = tasks_.find(number);

@@ -32,8 +32,8 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     completion_queue& queue() const { return client_->queue(); }
 
     void open(operation_id operation, result_callback done);
-    /// The result of a submit has only the id. A caller that `waits_for_room` may exceed the
-    /// default limits by this task, and then waits while the work queue `is_overfull`.
+    /// The result of a submit has only the id. With `waits_for_room`, this task may exceed a limit
+    /// that is at its default; the caller must then wait while `is_overfull` is true.
     void start(task_request request, operation_id operation, result_callback done,
                bool waits_for_room = false);
     bool is_overfull() const;
@@ -48,9 +48,9 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     void cancel(operation_id operation);
     /// Ends the calls, waits for the submits, and deletes the reply queue.
     void close(operation_id operation, close_callback done);
-    /// Nobody waits for results any more. The unconfirmed calls are still submitted.
+    /// Call it when nobody waits for results any more. Unconfirmed calls continue as submits.
     void detach_calls();
-    /// The last handle is gone: closes when the last operation has ended.
+    /// Call it when the last handle is gone. The work queue closes after its last operation.
     void release(std::shared_ptr<void> held);
 
   private:
@@ -65,12 +65,13 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
         time_point deadline;
         operation_id operation = 0;
         result_callback done;
-        operation_id publishing = 0; ///< while the publisher has it
+        operation_id publishing = 0; ///< nonzero while the publish is in flight
         arrival arrived = arrival::none;
         bool is_repeated = false;
-        bool may_lack_leader = false; ///< its queue, when it was repeated
+        /// The task's queue seemed to have no leader when the task was published again.
+        bool may_lack_leader = false;
         bool was_nacked = false;
-        std::string target{};     ///< the queue that it was repeated to
+        std::string target{};     ///< the queue to which it was published again
         bool is_detached = false; ///< a call that ends with its confirm
         std::shared_ptr<const reply_queues::address> reply_to{};
     };
@@ -120,13 +121,13 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
     work_queue_topology topology_;
     task_format::message_builder messages_;
     std::shared_ptr<publisher_core> publisher_;
-    std::shared_ptr<reply_queues> replies_; ///< since the first call
+    std::shared_ptr<reply_queues> replies_; ///< null until the first call
 
     const operation_id step_ = next_operation();
     bool is_in_step_ = false;
     bool needs_new_channel_ = false;
     bool awaits_election_ = false;
-    std::set<std::string> maybe_leaderless_; ///< queues
+    std::set<std::string> maybe_leaderless_; ///< queue names
     task_number rechecked_for_ = 0;          ///< the last task that needed a new delay queue
     asio::steady_timer backoff_timer_;
     proto::growing_pause backoff_{std::chrono::milliseconds{50}, std::chrono::seconds{1}};
@@ -141,15 +142,15 @@ class work_queue_core : public std::enable_shared_from_this<work_queue_core> {
 
     state state_ = state::open;
     failure refusal_ = failure_with(errc::channel_closed, "the work queue is closed");
-    failure unsubmitted_; ///< of the first task that has failed while closing
+    failure unsubmitted_; ///< the first failure to submit a task while closing
     const operation_id client_watch_ = next_operation();
     loops<work_queue_core> loops_;
     asio::steady_timer cleanup_timer_;
     waiters<> close_waiters_;
 };
 
-/// A callback for another core, which calls it inside a transition. So the member runs later, and
-/// is followed by `advance`.
+/// Wraps a member function as a callback for another core. Cores call back in the middle of a state
+/// transition, so the member function is queued and runs afterwards, followed by `advance`.
 template <class Member, class... Bound>
 auto work_queue_core::deferred(Member member, Bound... bound) {
     return [weak = weak_from_this(),

@@ -140,7 +140,7 @@ void work_queue_core::on_client_closing(const failure& /*cancelled*/) {
         return task.request.blocks_thread && task.publishing == 0;
     });
     detach_calls();
-    // The timeout of a call is meant for its run, and can be hours.
+    // A call's timeout covers the task's run and can be hours, so closing shortens it.
     const time_point end = deadline_after(std::min(options_.timeout, work_queue_options{}.timeout));
     for (auto each = tasks_.begin(); each != tasks_.end(); ++each)
         if (each->second.is_detached && each->second.deadline > end)
@@ -172,7 +172,7 @@ void work_queue_core::clean_up() {
 }
 
 void work_queue_core::finish_closing(std::error_code /*stopped*/) {
-    const auto self = shared_from_this(); // the client lets go of it here
+    const auto self = shared_from_this(); // the client drops its reference below
     client_->cancel(step_);
     if (publisher_)
         std::exchange(publisher_, nullptr)->release({});

@@ -85,7 +85,7 @@ failure work_queue_topology::on_answer(const declaration& sent, const failure& a
     case role::failed:
         is_usable |= differs;
         break;
-    case role::delay: // with other arguments it could lose the task
+    case role::delay: // a delay queue with other arguments could lose the task
         is_usable |= is_forbidden;
         break;
     case role::high_priority_delay: // the normal delay queue can take its place

@@ -11,10 +11,10 @@ namespace taskwire::detail {
 
 /// Decides which queues to check or declare before a task is published. It does no I/O.
 ///
-/// A queue is declared when the first task needs it. The work queue is created only at its first
-/// check on a connection: the broker may have lost its data, whereas a later deletion was intended.
-/// A user without the permission to declare a queue may still be able to publish to it, so
-/// publishing decides.
+/// A queue is declared when the first task needs it. A missing work queue is created only at its
+/// first check on each connection: after a reconnect the broker may have lost its data, whereas a
+/// later deletion was intended. A user who may not declare a queue may still be allowed to publish
+/// to it, so the task is published anyway.
 class work_queue_topology {
   public:
     enum class role { work, failed, delay, high_priority_delay };
@@ -30,9 +30,10 @@ class work_queue_topology {
     failure check_name() const;
     const std::string& queue() const { return queue_; }
 
-    /// Nothing if the task can be published.
+    /// The next declaration that the task needs; nullopt if the task can be published.
     std::optional<declaration> next(const task_request& task) const;
-    /// Takes an answer that is not `is_outage`. Returns why the task cannot be published, if so.
+    /// Records the broker's answer, which must not be an outage (`is_outage`). Returns a failure if
+    /// the task cannot be published.
     failure on_answer(const declaration& sent, const failure& answer);
     void set_version(task_format::broker_version version) { version_ = version; }
     /// `number` changes when the connection is lost.

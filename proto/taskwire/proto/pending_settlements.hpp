@@ -7,9 +7,10 @@ namespace taskwire::proto {
 
 /// An upper bound on the settlements of a channel that a quorum queue has not committed yet.
 ///
-/// RabbitMQ passes on `forwarded_max` of them. It holds further ones back until the queue has
-/// committed the first, and drops them if the channel closes meanwhile. Only basic.get,
-/// basic.consume and the basic.cancel of a live consumer make the channel wait for a commit.
+/// RabbitMQ forwards up to `forwarded_max` settlements to the queue. It holds further ones back
+/// until the queue has committed the first, and drops them if the channel closes meanwhile. Only
+/// basic.get, basic.consume and the basic.cancel of a live consumer make the channel wait for a
+/// commit.
 /// *Source*: RabbitMQ, rabbit_fifo_client.erl, settle/3 and handle_ra_event.
 class pending_settlements {
   public:
@@ -19,14 +20,14 @@ class pending_settlements {
     /// A queue renews a consumer's credit only for a settlement that it has committed.
     void on_consumer() { credit_ += prefetch_ == 0 ? forwarded_max + 1 : prefetch_; }
     void on_settlement() { ++count_; }
-    /// The broker awaits a commit before it reads the channel's next method.
+    /// Call it for a method that makes the broker await a commit before it reads the next one.
     void on_barrier() { count_ = 0; }
 
     bool may_be_held_back() const { return std::min(count_, credit_) > forwarded_max; }
 
   private:
-    std::uint64_t count_ = 0;  ///< since the last barrier
-    std::uint64_t credit_ = 0; ///< of all consumers so far
+    std::uint64_t count_ = 0;  ///< settlements since the last barrier
+    std::uint64_t credit_ = 0; ///< the total prefetch of all consumers so far
     std::uint16_t prefetch_ = 0;
 };
 

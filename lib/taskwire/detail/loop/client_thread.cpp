@@ -30,7 +30,7 @@ void client_thread::run() {
     }
 }
 
-/// `dispatch` throws what this thread cannot handle, such as `std::bad_alloc`.
+/// Passes an exception such as `std::bad_alloc` to the program: `dispatch` rethrows it.
 void client_thread::forward_exception() {
     loop.post([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
 }

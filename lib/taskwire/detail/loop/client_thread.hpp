@@ -30,15 +30,16 @@ class client_thread {
     void start(std::shared_ptr<void> owner);
     /// Runs a command on the strand. Commands that queue up share one wake-up and one write.
     void post(callback<> command);
-    /// The thread wakes the loop after each of its handlers. Other threads call this instead.
+    /// Wakes the program's loop from another thread. The client's thread does not need this,
+    /// because it wakes the loop after each handler.
     void wake_loop() {
         post([] {});
     }
 
     /// Ends the thread after its present handler.
     void stop() { io_.stop(); }
-    /// Waits for `stop` until the deadline. Then it stops the thread itself, and leaves it behind
-    /// if it is held up: a DNS lookup cannot be interrupted.
+    /// Waits until the deadline for the thread to end, and then stops it. A thread that still does
+    /// not end is detached, because a DNS lookup cannot be interrupted.
     void join(time_point deadline);
 
     dispatch_queue loop; ///< jobs for the program's thread

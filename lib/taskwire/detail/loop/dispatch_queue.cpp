@@ -14,7 +14,7 @@
 namespace taskwire::detail {
 namespace {
 
-#if defined(_WIN32) // its loops watch no descriptors
+#if defined(_WIN32) // event loops on Windows watch no descriptors
 
 void open_pipe(std::array<int, 2>& /*ends*/) {}
 void close_pipe(const std::array<int, 2>& /*ends*/) {}

@@ -25,7 +25,7 @@ class dispatch_queue {
     /// With more notifications waiting, the oldest one is dropped.
     static constexpr std::size_t notification_count_max = 10'000;
 
-    /// Refers to a kept object. Only jobs may use it.
+    /// Refers to an object that was passed to `keep`. Only jobs may use the key.
     template <class T>
     struct key {
         object_list::iterator position;
@@ -45,7 +45,7 @@ class dispatch_queue {
         const std::lock_guard locked{mutex_};
         return {objects_.insert(objects_.end(), std::move(owner))};
     }
-    /// The result is an owner, because a callback can cause `close` while it runs.
+    /// Returns a shared pointer, because a callback can cause `close` while it is running.
     template <class T>
     static std::shared_ptr<T> get(key<T> object) {
         return std::static_pointer_cast<T>(*object.position);

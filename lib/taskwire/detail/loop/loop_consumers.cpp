@@ -45,7 +45,8 @@ void loop_consumers::close_after_commit(const std::shared_ptr<consumer_core>& co
     });
 }
 
-/// The batch is completed at the end of the connection's turn, when the whole read is parsed.
+/// Hands over the first delivery at once, and the rest of the batch when the connection has parsed
+/// all that it has read.
 void loop_consumers::await_delivery(entry& consumer) {
     consumer.core->next(0, [this, &consumer](const failure& fault, delivery&& first) {
         if (fault)
@@ -66,8 +67,9 @@ void loop_consumers::follow_channel(entry& consumer) {
     by_epoch_[consumer.channel->id().epoch] = &consumer;
 }
 
-/// The loop skips a delivery whose channel has closed meanwhile, because the broker has taken it
-/// back. The entry does not change until the loop has finished the batch.
+/// The loop skips a delivery whose channel has closed meanwhile, because the broker has requeued
+/// it. The job may refer to `consumer`, which does not change until the loop has finished the
+/// batch.
 void loop_consumers::hand_over(const entry& consumer, delivery message) {
     thread_.loop.post([&consumer, is_settled = consumer.core->options().no_ack,
                        message = std::move(message)]() mutable {

@@ -22,7 +22,7 @@ class loop_consumers {
 
     struct handlers {
         std::function<void(delivery&&)> on_delivery; ///< runs on the loop's thread
-        std::function<void(const failure&)> on_end;  ///< runs on the strand, after the last one
+        std::function<void(const failure&)> on_end;  ///< runs on the strand, after all deliveries
     };
 
     /// `on_committed` is called whenever a wait for a commit has ended; see `prepare_disconnect`.
@@ -31,17 +31,18 @@ class loop_consumers {
 
     void add(std::uint64_t number, std::shared_ptr<consumer_core> core, handlers program);
     void cancel(std::uint64_t number, close_callback done);
-    /// Before a close. A consumer with a large prefetch stays, because the client needs its
-    /// subscription to make a quorum queue commit the last acknowledgements.
+    /// Cancels consumers before the client closes. A consumer with a large prefetch is kept,
+    /// because the client needs its subscription to make a quorum queue commit the last
+    /// acknowledgements.
     void cancel_dispensable();
     /// Returns false while a cancelled consumer waits for the commit of its acknowledgements.
     bool prepare_disconnect();
 
-    /// Method: ack, nack or reject.
+    /// `Method` is basic.ack, basic.nack or basic.reject.
     template <class Method>
     void settle(proto::channel_id channel, const Method& method) {
         const auto found = by_epoch_.find(channel.epoch);
-        if (found == by_epoch_.end()) { // it is stale, or from basic.get
+        if (found == by_epoch_.end()) { // the delivery is stale, or from basic.get
             client_.settle(channel, method);
         } else {
             found->second->core->settle(channel, method);
@@ -54,7 +55,7 @@ class loop_consumers {
         std::uint64_t number = 0;
         std::shared_ptr<consumer_core> core;
         handlers program;
-        std::shared_ptr<channel_core> channel{}; ///< of its last batch
+        std::shared_ptr<channel_core> channel{}; ///< the channel of the last batch
         bool has_ended = false;
     };
 
@@ -71,7 +72,7 @@ class loop_consumers {
     std::function<void()> on_committed_;
     std::size_t commit_wait_count_ = 0;
     std::map<std::uint64_t, entry> consumers_; ///< by number
-    std::map<std::uint64_t, entry*> by_epoch_; ///< of `entry::channel`
+    std::map<std::uint64_t, entry*> by_epoch_; ///< by the epoch of `entry::channel`
 };
 
 } // namespace taskwire::detail

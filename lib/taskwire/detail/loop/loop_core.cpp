@@ -3,7 +3,7 @@
 namespace taskwire::detail {
 namespace {
 
-/// A request that ends every connection, for example at a proxy, must fail in the end.
+/// Limits the retries of a declaration that kills every connection, for example at a proxy.
 constexpr unsigned declaration_attempt_max = 5;
 
 /// Recovery repeats these methods on every connection, so sending one twice does no harm.
@@ -68,8 +68,9 @@ void loop_core::request(proto::encoded_method method, reply_callback done) {
     });
 }
 
-/// A request that has waited for a connection in vain fails with the fault of the outage. One that
-/// a loss has interrupted fails before the client knows of an outage.
+/// Repeats a declaration that a connection loss has interrupted, but not one that has timed out
+/// waiting for a connection. The two differ in `last_fault`: an interrupted request fails before
+/// the client has recorded the outage.
 void loop_core::send(const proto::encoded_method& method, reply_callback done, unsigned attempt) {
     auto on_reply = [this, method, attempt, done = std::move(done)](
                         const failure& fault, const proto::event::reply* reply) mutable {
@@ -135,7 +136,8 @@ void loop_core::open_consumer(std::uint64_t number, const consumer_request& subs
         client_->open_consumer(subscription, 0, on_opened);
 }
 
-/// The answer is awaited: on RabbitMQ 3.10, closing before it could drop earlier acknowledgements.
+/// The step waits for basic.cancel-ok. On RabbitMQ 3.10, closing before that answer could drop
+/// earlier acknowledgements.
 void loop_core::cancel(std::uint64_t number) {
     add_step(
         [this, number] { consumers_.cancel(number, [this](const failure&) { finish_step(); }); });
@@ -167,7 +169,7 @@ void loop_core::shut_down(std::chrono::milliseconds drain_timeout) {
     client_->wait_closed(0, [this](const failure&) { thread_.stop(); });
 }
 
-/// During an outage, only messages are worth waiting for.
+/// During an outage, closing waits only for published messages, not for requests.
 bool loop_core::is_drained() const {
     return message_count_ == 0 && (steps_.empty() || client_->last_fault());
 }
@@ -177,7 +179,8 @@ void loop_core::continue_closing() {
         if (on_closed_ && steps_.empty() && message_count_ == 0 && consumer_count_ == 0)
             on_closed_(end_reason_);
     } else if (is_closing_ && is_drained()) {
-        // It passes through the loop, because the callback of an outcome may settle a delivery.
+        // The disconnect is queued behind the program's callbacks, because the callback of a
+        // publish may still settle a delivery.
         const auto post_disconnect = [this] { thread_.post([this] { disconnect(); }); };
         if (is_loop_gone_)
             post_disconnect();

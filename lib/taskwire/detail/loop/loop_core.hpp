@@ -58,12 +58,12 @@ class loop_core {
 
     std::deque<callback<>> steps_; ///< the first one is running
     std::uint64_t added_step_count_ = 0;
-    std::size_t message_count_ = 0;  ///< without an outcome
-    std::size_t consumer_count_ = 0; ///< that have not ended
+    std::size_t message_count_ = 0;  ///< messages that have no outcome yet
+    std::size_t consumer_count_ = 0; ///< consumers that have not ended
 
     bool is_closing_ = false;
     bool is_loop_gone_ = false;
-    bool is_disconnected_ = false; ///< for good
+    bool is_disconnected_ = false; ///< the client will not reconnect
     asio::steady_timer drain_timer_;
     failure end_reason_;
     close_callback on_closed_;

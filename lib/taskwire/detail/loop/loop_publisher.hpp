@@ -51,7 +51,8 @@ class loop_publisher {
 
 /// The outcome of a message that was never sent.
 publish_outcome refused_outcome(const failure& reason);
-/// The failure when the time of an option is over. It names an outage or an alarm as the cause.
+/// The failure to report when the timeout named `option` expires. It names an outage or a resource
+/// alarm as the cause, if there is one.
 failure timeout_of(const client_core& client, const std::string& option);
 
 } // namespace taskwire::detail

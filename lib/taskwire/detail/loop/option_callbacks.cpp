@@ -5,8 +5,8 @@
 namespace taskwire::detail {
 namespace {
 
-/// Runs handlers in `dispatch`. Its sockets and timers belong to the client's reactor, which it
-/// keeps alive.
+/// An executor that runs handlers in `dispatch`. Sockets and timers that use it belong to the
+/// client's reactor, so it keeps the reactor alive.
 class loop_executor {
   public:
     explicit loop_executor(std::shared_ptr<client_thread> thread) noexcept

@@ -24,7 +24,7 @@ class option_callbacks {
                            callback_host::credentials_callback done);
 
     client_thread& thread_;
-    /// They own their connections, so they stay on the client's thread.
+    /// These callbacks own their connections, so they must stay on the client's thread.
     proto::ring<callback_host::credentials_callback> credentials_waiters_;
 };
 

@@ -6,8 +6,8 @@
 
 namespace taskwire::detail::task_format {
 
-/// A version of RabbitMQ; zeros are another product, or a broker that does not report its version.
-/// They count as the oldest.
+/// A version of RabbitMQ. Another product, or a broker that does not report its version, has 0.0.0
+/// and so counts as the oldest version.
 struct broker_version {
     unsigned major = 0;
     unsigned minor = 0;

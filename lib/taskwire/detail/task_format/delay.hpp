@@ -51,7 +51,7 @@ struct delay_note {
 
 /// The retry queue that a task has just left, according to x-death.
 struct retry_queue_exit {
-    std::chrono::milliseconds time{0}; // of the retry queue
+    std::chrono::milliseconds time{0}; // the retry queue's delay
     std::chrono::seconds at{0};        // by the broker's clock, since 1970
 };
 
@@ -60,7 +60,7 @@ struct delay_left {
     std::chrono::milliseconds time{0}; // 0 or less: it is due
     /// The time until the next check, if the task may be due earlier.
     std::chrono::milliseconds step_max = std::chrono::milliseconds::max();
-    std::optional<delay_note> note = {}; // for its copies
+    std::optional<delay_note> note = {}; // for copies of the task
 
     bool may_be_over() const { return step_max <= time; }
 };

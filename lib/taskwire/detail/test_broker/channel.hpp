@@ -46,7 +46,8 @@ class channel {
         queue* source;
         std::list<subscriber>::iterator position;
     };
-    /// The unacknowledged deliveries of a consumer. They can outlive it.
+    /// Counts a consumer's unacknowledged deliveries. It is shared, because they can outlive the
+    /// consumer.
     using shared_count = std::shared_ptr<std::size_t>;
     struct unsettled_delivery {
         queue_entry entry;
@@ -97,7 +98,7 @@ class channel {
     virtual_host& host_;
     fault_plan& faults_;
     std::string last_queue_;
-    std::string reply_queue_; ///< stands behind direct reply-to
+    std::string reply_queue_; ///< the queue that implements direct reply-to
 
     std::optional<incoming_message> incoming_;
     bool has_confirms_ = false;

@@ -9,7 +9,7 @@
 
 namespace taskwire::detail::test_broker {
 
-/// The faults that a test has ordered, and the missing feature that it has yet to hear about.
+/// The faults that a test has requested, and any missing feature that is not reported to it yet.
 class fault_plan {
   public:
     /// Counts a point such as "before sending" "basic.ack". True if it is the chosen one.

@@ -12,7 +12,8 @@
 
 namespace taskwire::detail::test_broker {
 
-/// The way from the broker to one client. It encodes frames, and keeps them until they are read.
+/// The output from the broker to one client. It encodes frames, and buffers them until they are
+/// read.
 class link {
   public:
     explicit link(fault_plan& faults) : faults_(faults) {}
@@ -49,7 +50,7 @@ class link {
 
     fault_plan& faults_;
     std::string output_;
-    std::size_t read_size_ = 0; ///< of `output_`
+    std::size_t read_size_ = 0; ///< how much of `output_` the client has read
     bool is_up_ = true;
 };
 

@@ -13,8 +13,8 @@
 namespace taskwire::detail::test_broker {
 namespace {
 
-/// Keeps other threads away from the timers of an io_context that is being destroyed. Asio shuts
-/// down the youngest service first, so create this one after a timer.
+/// Stops other threads from cancelling the timers of an io_context that is being destroyed. Asio
+/// shuts down its newest service first, so create this service after a timer.
 class shutdown_guard : public asio::execution_context::service {
   public:
     using key_type = shutdown_guard;

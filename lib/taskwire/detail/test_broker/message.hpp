@@ -31,7 +31,8 @@ class message {
     std::optional<milliseconds> time_to_live() const;
     /// Updates x-death and its related headers, and removes the expiration.
     void record_death(const std::string& queue, std::string_view reason, broker_time now);
-    /// True if it has died in that queue, and no consumer has rejected it since.
+    /// True if the message was dead-lettered from that queue, and no consumer has rejected it
+    /// since.
     bool would_cycle(std::string_view queue) const;
 
     std::string exchange;

@@ -35,8 +35,8 @@ struct queue_entry {
     std::uint64_t sequence = 0;
     broker_time expires_at = broker_time::max();
     bool is_redelivered = false;
-    std::int64_t return_count = 0;  ///< in a quorum queue
-    std::int64_t failure_count = 0; ///< the same without returns by basic.nack
+    std::int64_t return_count = 0;  ///< requeues; counted only by a quorum queue
+    std::int64_t failure_count = 0; ///< requeues other than by basic.nack
 };
 
 /// What a queue knows about a consumer.
@@ -81,7 +81,7 @@ class queue : public std::enable_shared_from_this<queue> {
 
     const std::string name;
     const queue_settings settings;
-    const link* const owner; ///< of an exclusive queue
+    const link* const owner; ///< null unless the queue is exclusive
     std::set<queue_entry> ready;
     std::list<subscriber> consumers;       ///< the next in turn first
     std::vector<dead_letter> dead_letters; ///< yet to be routed

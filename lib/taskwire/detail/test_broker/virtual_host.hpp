@@ -15,7 +15,7 @@ namespace taskwire::detail::test_broker {
 
 enum class publish_result { accepted, unroutable, rejected };
 
-/// The queues and exchanges, and the way of a message between them.
+/// The queues and exchanges, and the routing of messages between them.
 ///
 /// *Errors*: throws `refusal`.
 class virtual_host {
