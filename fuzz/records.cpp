@@ -19,7 +19,7 @@ struct reading {
     std::vector<std::string> bodies;
     std::string notes;             // line numbers, warnings and faults
     std::string saved;             // the records without a fault, as --rejects would have them
-    bool has_short_sample = false; // a pause has ended it
+    bool has_short_sample = false; // a pause in the input has cut the sample short
 
     friend bool operator==(const reading&, const reading&) = default;
 };
@@ -94,10 +94,10 @@ tools::input_options options_from(unsigned bits) {
     return options;
 }
 
-/// Where a whole parser finds an array at `.a`, its elements are the records.
+/// If nlohmann::json finds an array at `.a`, its elements must equal the records.
 void compare_with_parser(std::string_view stream, const std::vector<std::string>& bodies) {
     int key_count = 0;
-    bool is_deep = false; // comparing it would need much stack
+    bool is_deep = false; // comparing a deep document would need much stack
     const auto watch = [&](int depth, nlohmann::json::parse_event_t event,
                            const nlohmann::json& value) {
         key_count +=

@@ -26,7 +26,7 @@ SLOW_IMPORT = {"BENCH_IMPORT_S": "1"}
 
 
 def cpu_s_of(pid):
-    """Of its main thread, without its children."""
+    """Returns the CPU time of the process's main thread, without its children."""
     return int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9
 
 
@@ -82,7 +82,7 @@ class Contest:
                                   "--without-gossip", "--without-mingle", "--without-heartbeat"]])
 
     def system_calls(self, count):
-        """Of the worker's main thread, per task."""
+        """Returns the number of system calls per task in the worker's main thread."""
         self.fill(count)
         summary = self.scratch / "strace"
         subprocess.run(["strace", "-c", "-o", summary,

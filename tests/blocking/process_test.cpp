@@ -31,7 +31,8 @@ constexpr bool has_thread_sanitizer = false;
 std::optional<blocking::client> global_client;
 std::optional<blocking::batch> global_batch;
 
-/// It is older than any client, so it is destroyed after the library's exit handler has run.
+/// This object is constructed before any client, so it is destroyed after the library's exit
+/// handler has run.
 struct static_object {
     ~static_object() {
         if (on_destruction)

@@ -21,7 +21,7 @@ void request_and_answer(played& pair, const Method& method, const Reply& reply, 
     request.get();
 }
 
-/// Sends basic.qos twice, and then has two queues refused in a recovery.
+/// Sends basic.qos twice, makes a recovery fail for two queues, and returns what went to stderr.
 std::string stderr_with(const client_options& options) {
     const captured_stderr output;
     played pair{{}, options};

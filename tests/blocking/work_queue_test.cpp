@@ -46,7 +46,7 @@ struct with_work_queue {
     void remove(std::string_view queue) const {
         peer.request(spec::queue::delete_{.queue = queue});
     }
-    /// RabbitMQ closes the connection of whoever sets this flag.
+    /// Forces a reconnect: RabbitMQ closes a connection that publishes with the flag `immediate`.
     void reconnect() const {
         const auto sender = own_client.open_publisher();
         CHECK_FALSE(sender.publish({.immediate = true}, {}, "").confirmed());

@@ -12,7 +12,7 @@
 
 #include "serving.hpp"
 
-/// consumer::run when a message, the connection or the program's end gets in its way.
+/// `consumer::run` with failing messages, lost connections, and a program that shuts down.
 namespace taskwire::test {
 namespace {
 
@@ -49,7 +49,7 @@ class service : public restored {
     std::uint64_t reconnects() { return take(near.read_counters(use_future)).reconnects; }
 };
 
-/// All that the broker has sent to the consumer so far has arrived.
+/// Waits until everything that the broker has sent to the consumer so far has arrived.
 void synchronise(const consumer& subscriber, const std::string& queue) {
     take(subscriber.request(spec::queue::declare{.queue = queue, .passive = true}, use_future));
 }
@@ -73,7 +73,7 @@ std::future<delivery> ask(const rpc_client& calls, std::string_view queue, std::
 
 TEST_SUITE("handler") {
     TEST_CASE("a reply that cannot be sent fails its own call, and the server goes on") {
-        serving source; // not even a client's consumer
+        serving source; // a plain connection, without recovery
         auto running = source.consume(source.queue).run(reply_as_asked, {}, use_future);
         const auto calls = take(rpc_client::open(source.near, {}, use_future));
         for (const auto* body : {"too large", "long content type"}) {
@@ -201,7 +201,8 @@ TEST_SUITE("handler") {
         subscriber.run(handler, options, use_future);
         for (int i = 10; i < count; ++i)
             handled.next();
-        // Each of the ten fails twice in about 19 pauses; one pause each would be 10 in 10 ms.
+        // Each of the ten bad messages fails twice in about 19 pauses. If each were deferred for
+        // only one pause, there would be 10 failures every 10 ms.
         CHECK(failures <= 50 + (detail::now() - started) / 4ms);
         take(subscriber.drain(use_future));
     }

@@ -50,8 +50,9 @@ struct with_relay {
         options.on_event = [this](const any_client_event& event) { record(event); };
         return options;
     }
-    /// Makes each recovery end with `completed`. It can take several connections, because RabbitMQ
-    /// 4.3 closes one whose bind coincides with the deletion of the destination.
+    /// Records the event, and adds a `completed` to a recovery that needs no retry, so that each
+    /// one ends with that event. A recovery can take several connections, because RabbitMQ 4.3
+    /// closes a connection whose bind coincides with the deletion of the destination.
     void record(const any_client_event& event) {
         events.add(event);
         const auto* report = std::get_if<client_event::recovered>(&event);
@@ -60,7 +61,7 @@ struct with_relay {
     }
 
     /// Cuts the connection, and waits until everything is restored. The broker notices the loss
-    /// when the observer says so, or else after the replay.
+    /// when the observer calls `end_old_connections`, or else after the replay.
     client_event::recovered reconnect(relay::observer observer) {
         const auto old_marker = client.queue_name(marker);
         proxy.cut(std::move(observer));

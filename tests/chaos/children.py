@@ -24,7 +24,7 @@ for line in sys.stdin:
     print("task-done", ticket, 0, flush=True)
 """
 KILL_COUNT = 40  # spread evenly over the tasks
-BROKER_KILLS = (13, 27)  # which of them
+BROKER_KILLS = (13, 27)  # the numbers of the kills that hit the broker
 LINE_SIZE = 8
 GROWTH_MAX_KB = 2048
 
@@ -64,7 +64,7 @@ class Chaos:
             worker.wait()
             self.workers[number] = self.start()
             self.kills["workers"] += 1
-        elif children:  # the first is the guard
+        elif children:  # without the worker's first child, which is its guard process
             try:
                 os.kill(int(self.roll.choice(children)), signal.SIGKILL)
                 self.kills["children"] += 1

@@ -13,7 +13,7 @@ import time
 from chaos_support import ALL_S, Broker, count_of, seeded, until
 
 KILL_COUNT = 20  # spread evenly over the tasks
-BROKER_KILLS = (6, 14)  # which of them
+BROKER_KILLS = (6, 14)  # the numbers of the kills that hit the broker
 OPTIONS = ["--queue-type", "classic", "--max-crashes", "20", "-j", "2"]
 
 
@@ -29,7 +29,7 @@ class Fleet:
         return subprocess.Popen([*self.program, *command], stdin=subprocess.DEVNULL, stdout=self.out)
 
     def harass(self, progress, size, roll):
-        """Until the file `progress` has nearly that size."""
+        """Kills workers and the broker until the file `progress` has nearly `size` bytes."""
         for kill in range(1, KILL_COUNT + 1):
             until(lambda: progress.stat().st_size >= size * kill / (KILL_COUNT + 1), "progress", patience_s=ALL_S)
             if kill in BROKER_KILLS:

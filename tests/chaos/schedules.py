@@ -62,7 +62,7 @@ class Schedulers:
             assert each.popen.poll() is None, "a scheduler has exited"
 
     def disturb(self, rng):
-        """Strikes just after a full second, when the schedulers take their turns."""
+        """Kills or suspends a scheduler just after a full second, when the schedulers are publishing a run."""
         time.sleep(rng.randint(1, 4) - time.time() % 1 + rng.expovariate(1 / 0.04))
         index = rng.randrange(3)
         victim = self.running[index]

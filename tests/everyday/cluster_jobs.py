@@ -16,7 +16,7 @@ NEXT_TASK, NEXT_SHARED_TASK, STATUS = COLUMNS = "next task", "next shared task",
 
 
 def tasks_on(trial, *workers):
-    """The held tasks that they run. After the fault, two of them can have the same."""
+    """Returns the held tasks that these workers run. After the fault, two workers can run the same task."""
     return {each.task for each in trial.running if each.worker in workers and each.task in trial.gates}
 
 

@@ -18,7 +18,7 @@ def enter():
     ip("link set lo up")
     ip("link add name switch up type bridge")
     ip(f"address add {SUBNET}.254/24 dev switch")
-    ip("link set switch address 02:00:00:00:00:fe")  # or it would change with the ports
+    ip("link set switch address 02:00:00:00:00:fe")  # a bridge's address otherwise changes with its ports
 
 
 class Host:

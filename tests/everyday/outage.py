@@ -1,4 +1,4 @@
-"""Jobs that run side by side while a cluster loses a node, and what that loss excuses."""
+"""Jobs that run side by side while a cluster loses a node, and the repeats and exit statuses that the loss allows."""
 import asyncio
 import contextlib
 import math
@@ -16,7 +16,8 @@ TRANSIT_S = 2  # for an acknowledgement to reach the queue, or a delivery to bec
 class Outage:
     def __init__(self, cluster, fault, down_s):
         self.cluster, self.fault, self.down_s = cluster, fault, down_s
-        self.start_time = self.down_time = self.end_time = math.inf  # an orderly stop lies between the first two
+        # An orderly stop of the node lasts from start_time to down_time.
+        self.start_time = self.down_time = self.end_time = math.inf
         self.is_down, self.is_over = asyncio.Event(), asyncio.Event()
 
     def is_under_way(self):
@@ -148,7 +149,7 @@ class ClusterTrial(Trial):
         return self.outage.cluster.urls(user, self.site.name, node)
 
     def check_preparation(self):
-        """The node has what the job means to lose, and no warning has come before the fault."""
+        """Checks that the job's queues and connections are on the node, and that no warning preceded the fault."""
         cluster = self.outage.cluster
         queues = cluster.queues_on_victim(self.site.name)
         self.findings += [("setup", f"no queue {pattern} is on the node") for pattern in self.exposed_queues
@@ -159,7 +160,7 @@ class ClusterTrial(Trial):
                           for text in each.warnings() if not re.search(TASK_FAILURE, text)]
 
     def was_in_flight(self, attempt):
-        """Whether its delivery can have been unsettled on a connection to the node when that was lost."""
+        """Whether the attempt's delivery may have been unsettled on the node when the node was lost."""
         return (attempt.worker in self.exposed and attempt.time < self.outage.down_time + TRANSIT_S
                 and attempt.end_time > self.outage.start_time - TRANSIT_S)
 
@@ -178,8 +179,8 @@ class ClusterTrial(Trial):
         super().on_exit(process)
 
     def excuse_deliveries(self):
-        """A task that was in flight may be repeated once, with the flag. A later start may have just the flag,
-        because the broker delivers to the node's consumers until it notices their loss."""
+        """A task that was in flight may be repeated once, marked as redelivered. A task that starts later may be
+        marked without a repeat, because the broker delivers to the node's consumers until it notices their loss."""
         for name, task in self.tasks.items():
             attempts = [each for each in self.attempts if each.task == name]
             flagged = [each for each in attempts if each.is_redelivered]

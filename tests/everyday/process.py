@@ -19,7 +19,7 @@ class Process:
         self.queues = [each for each in trial.queues if each in arguments and each != self.option("--then")]
         self.slots = int(self.option("-j") or len(self.queues))
         self.number = len(trial.processes)
-        self.proxy = None  # in a cluster it has none
+        self.proxy = None  # stays None in a cluster
         self.task_count = 0  # published or started
         self.failure_count = 0
         self.round_trips_at_starts = []

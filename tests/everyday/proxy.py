@@ -26,7 +26,7 @@ class Proxy:
         self.connections_max = self.channels_max = self.channels_opened = self.unroutable = 0
         self.round_trips = 0  # the longest chain of answers and requests; those made side by side count once
         self.errors = []  # why the broker closed a channel
-        self.lost_connections = []  # why it closed a connection
+        self.lost_connections = []  # why the broker closed a connection
         self.cancelled = asyncio.Event()
 
     async def listen(self):
@@ -86,7 +86,7 @@ class Connection:
         self.proxy = proxy
         self.channels = set()
         self.consumed_queues = {}  # by channel, until the process cancels that consumer
-        self.round_trip_of = {0: proxy.round_trips + 1}  # by channel: of the last request that reached the broker
+        self.round_trip_of = {0: proxy.round_trips + 1}  # by channel: the round trip of its last request at the broker
 
     def on_request(self, channel, method, arguments):
         proxy = self.proxy

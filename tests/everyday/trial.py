@@ -20,7 +20,8 @@ TASK_SH = pathlib.Path(__file__).resolve().with_name("task.sh")
 STALL_S = 20  # without any event, while a task is ready and a worker is free
 PATIENCE_S = 90  # without any event, in other steps
 STEP_MAX_S = 300  # however many events there are
-FETCH_MAX_S = 3  # earlier releases can keep their consumers
+# The limit for `end_of_fetches`, because workers of earlier releases may never cancel their consumers.
+FETCH_MAX_S = 3
 
 
 class Aborted(Exception):
@@ -61,7 +62,7 @@ class Trial:
         self.events = None
         self.changed = asyncio.Event()
         self.cleanup = contextlib.ExitStack()
-        self.gates = {}  # of the tasks that are still held
+        self.gates = {}  # by task name: the pipe on which a held task waits
         self.running = []
 
         self.tasks = {}  # by name, in the order of publishing
@@ -254,7 +255,7 @@ class Trial:
 
     def read_events(self):
         with contextlib.suppress(BlockingIOError):
-            for line in os.read(self.events, 1 << 20).decode().splitlines():  # all of the pipe, so whole lines
+            for line in os.read(self.events, 1 << 20).decode().splitlines():  # the whole pipe, so no line is cut
                 event, worker, task, *details = line.split()
                 (self.on_start if event == "start" else self.on_end)(self.processes[int(worker)], task, *details)
         self.changed.set()

@@ -128,7 +128,7 @@ class Toolchain:
             self.run("wineboot")
             yield
         finally:
-            self.run("wineserver", "--kill")  # only the one of this prefix
+            self.run("wineserver", "--kill")  # only the server of this WINEPREFIX
 
     def launcher(self, program: pathlib.Path) -> pathlib.Path:
         """Writes a script that runs the program, by the emulator if there is one."""
