@@ -52,6 +52,7 @@ class TASKWIRE_VIEW body_view {
         : bytes_(reinterpret_cast<const char*>(std::data(bytes)),
                  static_cast<std::size_t>(std::size(bytes))) {}
 
+    /// The bytes as a string view.
     operator std::string_view() const { return bytes_; }
 
   private:

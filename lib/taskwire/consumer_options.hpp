@@ -18,6 +18,7 @@ enum class on_cancel {
     /// client's consumer waits for it, for `recovery_options::retry_refused_for`.
     consume_again,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_cancel value);
 
 /// What a consumer does when more deliveries wait for `next` than may.
@@ -28,6 +29,7 @@ enum class on_overflow {
     /// deliveries until `next` fails.
     stop_reading,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_overflow value);
 
 /// How a consumer takes its messages. Views need to live only for the call that opens it.

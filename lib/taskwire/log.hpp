@@ -14,6 +14,7 @@ enum class log_level {
     warning, ///< a channel, a consumer or a handler has failed; the broker blocks publishers
     error,   ///< a connection has failed, or something could not be restored
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, log_level value);
 
 std::string_view to_string(log_level level);

@@ -83,7 +83,9 @@ class loop_client {
     /// From one URI, or several separated by commas. Throws `std::system_error` for an invalid one.
     explicit loop_client(std::string_view uris, loop_options loop = {})
         : loop_client(client_options::from_uri(uris), std::move(loop)) {}
+    /// A client cannot be copied or moved.
     loop_client(const loop_client&) = delete;
+    /// Assignment is not possible either.
     loop_client& operator=(const loop_client&) = delete;
     /// Destroys all callbacks without calling them. Unless the client has closed, it then waits up
     /// to one second for the broker to take the last acknowledgements and messages.

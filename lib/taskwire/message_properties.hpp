@@ -21,6 +21,7 @@ namespace taskwire {
 /// It is not an aggregate, because GCC 12 destroys one twice in the operand of `co_await`.
 class TASKWIRE_OWNER message_properties {
   public:
+    /// No property is set.
     message_properties() = default;
     /// Copies all that the view refers to.
     explicit message_properties(const spec::basic::properties& view);
@@ -31,6 +32,7 @@ class TASKWIRE_OWNER message_properties {
     /// A view, which is valid until this object changes.
     operator spec::basic::properties() const TASKWIRE_LIFETIMEBOUND;
 
+    /// Compares all properties.
     friend bool operator==(const message_properties&, const message_properties&) = default;
 
     std::optional<std::string> content_type;     ///< a MIME type, such as "application/json"

@@ -23,6 +23,7 @@ enum class on_throw {
     reject,
     dead_letter = reject, ///< AMQP has one method for both
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_throw value);
 
 /// Which deliveries a drain still handles.
@@ -32,6 +33,7 @@ enum class on_drain {
     /// are handled.
     finish_started,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, on_drain value);
 
 /// The options of `consumer::run`.

@@ -14,6 +14,7 @@ enum class settle_result {
     /// again.
     stale,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, settle_result value);
 
 namespace detail {

@@ -61,7 +61,9 @@ class broker {
   public:
     /// An empty, running broker. Each of its waits throws after `wait_timeout`.
     explicit broker(std::chrono::milliseconds wait_timeout = std::chrono::seconds{5});
+    /// A broker cannot be copied or moved.
     broker(const broker&) = delete;
+    /// Assignment is not possible either.
     broker& operator=(const broker&) = delete;
     /// Does `shut_down`. If a missing feature is still unreported, prints it and aborts the
     /// program, unless an exception is already leaving the test.

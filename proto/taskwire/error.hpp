@@ -75,6 +75,7 @@ enum class errc {
     drain_timed_out,
     dial_failed,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, errc value);
 
 /// Category of `errc`; messages are one clause without a full stop.
@@ -87,6 +88,7 @@ std::error_code make_error_code(errc code) noexcept;
 
 namespace spec {
 std::error_code make_error_code(reply_code code) noexcept;
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, reply_code value);
 } // namespace spec
 

@@ -17,6 +17,7 @@ enum class frame_type : std::uint8_t {
     body = spec::frame_body,
     heartbeat = spec::frame_heartbeat,
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, frame_type value);
 
 /// Bytes around a frame's payload: type, channel and size before it, the end octet behind.

@@ -12,11 +12,13 @@
 #define TASKWIRE_LIFETIMEBOUND
 #endif
 
-/// Before the name of a class that owns bytes, or that only refers to them.
+/// Before the name of a class that owns bytes.
 #if __has_cpp_attribute(gsl::Owner)
 #define TASKWIRE_OWNER [[gsl::Owner(char)]]
+/// Before the name of a class that only refers to bytes.
 #define TASKWIRE_VIEW [[gsl::Pointer(char)]]
 #else
 #define TASKWIRE_OWNER
+/// Before the name of a class that only refers to bytes.
 #define TASKWIRE_VIEW
 #endif

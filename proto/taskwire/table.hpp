@@ -40,6 +40,7 @@ enum class field_kind : char {
     timestamp = 'T',
     none = 'V',
 };
+/// The enumerator's name, for `to_string` and `operator<<`.
 std::string_view name_of(detail::name_tag, field_kind value);
 
 /// How deep tables and arrays may nest unless an option says otherwise.

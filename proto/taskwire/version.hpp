@@ -2,7 +2,10 @@
 
 /// The version of these headers, for `#if`. Test for it with `__has_include`: 0.4.0 lacks it.
 // NOLINTBEGIN(cppcoreguidelines-macro-usage, modernize-macro-to-enum)
+/// The major version.
 #define TASKWIRE_VERSION_MAJOR 0
+/// The minor version.
 #define TASKWIRE_VERSION_MINOR 4
+/// The patch version.
 #define TASKWIRE_VERSION_PATCH 0
 // NOLINTEND(cppcoreguidelines-macro-usage, modernize-macro-to-enum)
