@@ -195,7 +195,7 @@ def compare(programs, pairs, count, round_count):
         print(program.taskwire)
         print(measuring.markdown(["path", "tasks per second", "beside", "tasks per second", "ratio"], [
             [path, f"{statistics.median(rates[path]):,.0f}", plain, f"{statistics.median(rates[plain]):,.0f}",
-             measuring.spread([own / other for own, other in zip(rates[path], rates[plain])])]
+             measuring.spread([rate / plain_rate for rate, plain_rate in zip(rates[path], rates[plain])])]
             for path, plain in pairs]), flush=True)
 
 

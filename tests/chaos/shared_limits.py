@@ -107,9 +107,9 @@ def faults(stack, node):
 
 def rates(stack, node):
     for count, window_s, seconds in ((30, 60, 70), (10, 1, MEASURED_S), (200, 1, MEASURED_S)):
-        with contextlib.ExitStack() as own:
+        with contextlib.ExitStack() as group_stack:
             expected = count * seconds // window_s
-            group = Group(stack.enter_context(own), [node.url], "--shared-rate", f"{count}/{window_s}s", 0,
+            group = Group(stack.enter_context(group_stack), [node.url], "--shared-rate", f"{count}/{window_s}s", 0,
                           2 * expected)
             begin = time.time()
             while time.time() < begin + seconds:

@@ -55,9 +55,9 @@ class AdminCase(WorkerCase):
         self.rabbitmqctl("set_policy", self.queue, pattern, json.dumps(definition))
         self.addCleanup(self.rabbitmqctl, "clear_policy", self.queue)
 
-    def starts_a_pass(self, which, frame):
+    def starts_a_pass(self, method_id, frame):
         """For a MethodProxy. Between its count and its first read, a pass publishes to no queue to detect an alarm."""
-        return which == PUBLISH and self.queue.encode() not in frame
+        return method_id == PUBLISH and self.queue.encode() not in frame
 
     def bodies(self, queue=None):
         return [self.take(queue)[2].decode() for _ in range(self.count(queue))]

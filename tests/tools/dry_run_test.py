@@ -35,27 +35,27 @@ def as_csv(names, rows, **dialect):
 
 class DryRun(unittest.TestCase):
     def test_random_tables_agree_with_pythons_reader(self):
-        roll = random.Random(46)
+        rng = random.Random(46)
         for _ in range(300):
-            names = [f"name {number}" for number in range(roll.randint(2, 6))]
-            rows = [["".join(roll.choices('ab1 ,;\t|"\'\\\r\nä€', k=roll.randint(0, 6))) for _ in names]
-                    for _ in range(roll.randint(0, 50))]
-            separator = roll.choice(",;\t|")
-            text = as_csv(names, rows, delimiter=separator, quoting=roll.choice([csv.QUOTE_MINIMAL, csv.QUOTE_ALL]))
+            names = [f"name {number}" for number in range(rng.randint(2, 6))]
+            rows = [["".join(rng.choices('ab1 ,;\t|"\'\\\r\nä€', k=rng.randint(0, 6))) for _ in names]
+                    for _ in range(rng.randint(0, 50))]
+            separator = rng.choice(",;\t|")
+            text = as_csv(names, rows, delimiter=separator, quoting=rng.choice([csv.QUOTE_MINIMAL, csv.QUOTE_ALL]))
             expected = [each for each in csv.DictReader(io.StringIO(text, newline=""), delimiter=separator)
                         if any(each.values())]
             self.assertEqual(objects(text.encode(), "--csv"), expected, text)
 
     def test_random_records_agree_with_pythons_reader(self):
-        roll = random.Random(46)
+        rng = random.Random(46)
 
         def value(depth):
-            simple = [None, True, roll.random(), roll.getrandbits(70), "".join(roll.choices('a "\\]}{[,\nä', k=4))]
-            return roll.choice(simple) if depth == 0 else roll.choice(
-                [roll.choice(simple), [value(depth - 1) for _ in range(roll.randint(0, 3))], {"k": value(depth - 1)}])
+            simple = [None, True, rng.random(), rng.getrandbits(70), "".join(rng.choices('a "\\]}{[,\nä', k=4))]
+            return rng.choice(simple) if depth == 0 else rng.choice(
+                [rng.choice(simple), [value(depth - 1) for _ in range(rng.randint(0, 3))], {"k": value(depth - 1)}])
         for _ in range(100):
-            records = [{"v": value(3)} for _ in range(roll.randint(0, 9))]
-            style = {"indent": roll.choice([None, 0, 2]), "ensure_ascii": roll.random() < 0.5}
+            records = [{"v": value(3)} for _ in range(rng.randint(0, 9))]
+            style = {"indent": rng.choice([None, 0, 2]), "ensure_ascii": rng.random() < 0.5}
             for text in (json.dumps(records, **style), "\n".join(json.dumps(each, **style) for each in records)):
                 self.assertEqual(objects(text.encode(), "--records"), records, text)
             text = json.dumps({"before": value(3), "k": {"k": records, "after": value(3)}}, **style)

@@ -15,7 +15,7 @@ class MethodProxy:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = url.replace(f":{broker.port}", f":{self.listener.getsockname()[1]}")
         self.fault = None
-        self.refuses = lambda which, frame: False  # then it drops the connection
+        self.refuses = lambda method_id, frame: False  # then it drops the connection
         self.was_hit = threading.Event()
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
         self.connections = set()
@@ -25,9 +25,9 @@ class MethodProxy:
         self.refusals = []  # the broker logs each as an error
         threading.Thread(target=self.accept, daemon=True).start()
 
-    def disturb(self, which, name, hangs):
-        """Affects the methods `which` whose arguments contain `name`."""
-        self.fault = (which, name.encode(), hangs)
+    def disturb(self, method_id, name, hangs):
+        """Affects the requests with this `method_id` whose arguments contain `name`."""
+        self.fault = (method_id, name.encode(), hangs)
 
     def reset_connections(self):
         for each in list(self.connections):
@@ -63,20 +63,20 @@ class MethodProxy:
 
     def pass_requests(self, client, broker):
         hanging = set()
-        for channel, which, frame in frames_of(client):
-            if self.refuses(which, frame):
+        for channel, method_id, frame in frames_of(client):
+            if self.refuses(method_id, frame):
                 return
-            self.request_count += which is not None
-            if which == CHANNEL_OPEN:
+            self.request_count += method_id is not None
+            if method_id == CHANNEL_OPEN:
                 self.channels.add((client, channel))
-            elif which in (CHANNEL_CLOSE, CHANNEL_CLOSE_OK):
+            elif method_id in (CHANNEL_CLOSE, CHANNEL_CLOSE_OK):
                 self.channels.discard((client, channel))
-            elif which == CONSUME:
+            elif method_id == CONSUME:
                 self.consumers.append((client, broker, channel, frame))
-            if which == CHANNEL_CLOSE and channel in hanging:
+            if method_id == CHANNEL_CLOSE and channel in hanging:
                 self.has_timed_out.set()
             fault = self.fault
-            if fault and which == fault[0] and fault[1] in frame:
+            if fault and method_id == fault[0] and fault[1] in frame:
                 self.was_hit.set()
                 if fault[2]:
                     hanging.add(channel)
@@ -86,8 +86,8 @@ class MethodProxy:
 
     def pass_answers(self, broker, client):
         with contextlib.suppress(OSError):
-            for _, which, frame in frames_of(broker):
-                if which == CHANNEL_CLOSE:
+            for _, method_id, frame in frames_of(broker):
+                if method_id == CHANNEL_CLOSE:
                     self.refusals.append(frame[14:14 + frame[13]].decode(errors="replace"))
                 client.sendall(frame)
             client.shutdown(socket.SHUT_RDWR)

@@ -21,11 +21,11 @@ class RunLedger:
     def runs(self):
         times = collections.defaultdict(list)
         for line in self.path.read_text().split("\n")[:-1]:
-            worker, command, at = line.split()
-            times[int(worker), command].append(float(at))
+            worker, command, timestamp = line.split()
+            times[int(worker), command].append(float(timestamp))
         return sorted(Run(start, end or max(start, self.killed_at.get(worker, time.time())), worker)
-                      for (worker, _), at in times.items()
-                      for start, end in itertools.zip_longest(at[::2], at[1::2]))
+                      for (worker, _), timestamps in times.items()
+                      for start, end in itertools.zip_longest(timestamps[::2], timestamps[1::2]))
 
     def starts(self):
         return [each.start for each in self.runs()]
@@ -39,4 +39,4 @@ class RunLedger:
 
     def most_starts_in(self, seconds):
         starts = self.starts()
-        return max(bisect.bisect_left(starts, at + seconds) - place for place, at in enumerate(starts))
+        return max(bisect.bisect_left(starts, start + seconds) - index for index, start in enumerate(starts))

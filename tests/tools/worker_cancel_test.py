@@ -118,8 +118,8 @@ class InQueues(CancelCase):
         proxy = MethodProxy(self.broker)
         self.addCleanup(proxy.stop)
 
-        def close_the_reader(which, frame):
-            if which == PUBLISH and address.encode() in frame:  # the last step before the acknowledgement
+        def close_the_reader(method_id, frame):
+            if method_id == PUBLISH and address.encode() in frame:  # the last step before the acknowledgement
                 broken = proxy.break_consumers(self.queue)
                 until(lambda: not broken & proxy.channels, "the end of the channel")
             return False
@@ -135,11 +135,11 @@ class InQueues(CancelCase):
         self.addCleanup(proxy.stop)
         held = []
 
-        def hold_a_task_during_the_first_search(which, frame):
-            if self.starts_a_pass(which, frame) and held:
+        def hold_a_task_during_the_first_search(method_id, frame):
+            if self.starts_a_pass(method_id, frame) and held:
                 self.channel.basic_nack(held.pop())
                 self.until_count(4)
-            elif self.starts_a_pass(which, frame):
+            elif self.starts_a_pass(method_id, frame):
                 held.append(self.channel.basic_get(self.queue)[0].delivery_tag)
             return False
 

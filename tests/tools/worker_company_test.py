@@ -58,7 +58,7 @@ class SeededCase(AdminCase):
         self.ledger = pathlib.Path(self.folder.name, "ledger")
         self.ledger.touch()
 
-    def own_queue(self, suffix):
+    def queue_with_cleanup(self, suffix):
         name = self.queue + suffix
         for part in ("", ".failed", ".retry.100", ".retry.1000", ".retry.3000"):
             self.addCleanup(self.channel.queue_delete, name + part)
@@ -81,7 +81,7 @@ class SeededCase(AdminCase):
 
 
 class Company(SeededCase):
-    def hire(self):
+    def add_worker(self):
         kinds = [("-j", "2", self.queue, "--shell", PLAIN),
                  ("-j", "2", "--queue", f"{self.queue},{self.other}", "--shell", PLAIN),
                  ("--batch", "3", "--batch-wait", "50ms", self.queue, "--shell", BATCH),
@@ -92,8 +92,8 @@ class Company(SeededCase):
         leaving = self.workers.pop(self.chance.randrange(len(self.workers)))
         self.hear(leaving, "working on")
         leaving.terminate()
-        self.left.append(leaving)
-        self.hire()
+        self.stopped_workers.append(leaving)
+        self.add_worker()
 
     def feed(self):
         endings = self.chance.choices(["good", "flaky", "doomed"], [20, 3, 1], k=20)
@@ -122,16 +122,16 @@ class Company(SeededCase):
         self.route.reverse()
 
     def test_each_attempt_runs_once_and_no_command_sees_a_problem(self):
-        self.route = [self.own_queue(""), self.own_queue("-aside")]
-        self.other = self.own_queue("-other")
+        self.route = [self.queue_with_cleanup(""), self.queue_with_cleanup("-aside")]
+        self.other = self.queue_with_cleanup("-other")
         for each in (self.route[1], self.other):
             self.channel.queue_declare(each, durable=True)
-        self.tasks, self.workers, self.left, self.is_paused = [], [], [], False
+        self.tasks, self.workers, self.stopped_workers, self.is_paused = [], [], [], False
         self.kinds = self.chance.sample(range(4), 4)
         steps = 2 * [self.feed, self.replace_a_worker, self.check_status, self.peek, self.toggle_pause, self.move]
         steps += [self.peek, self.list_failed]
         self.chance.shuffle(steps)
-        for step in (self.feed, self.hire, self.hire, *steps):
+        for step in (self.feed, self.add_worker, self.add_worker, *steps):
             step()
             time.sleep(self.chance.uniform(0, 0.03))
         doomed = sorted(each for each in self.tasks if "doomed" in each)
@@ -141,7 +141,7 @@ class Company(SeededCase):
         for each in self.workers:
             self.hear(each, "working on")
             each.terminate()
-        for each in self.left + self.workers:
+        for each in self.stopped_workers + self.workers:
             err = each.communicate(timeout=worker_support.PATIENCE_S)[1]
             self.assertIn(each.returncode, (0, 75), err)  # 75: it has handed tasks back
 
@@ -158,7 +158,7 @@ class Cancelling(SeededCase):
     }
     """
 
-    def hire(self, kind):
+    def add_worker(self, kind):
         plain = ("--shell", self.RUN + "run $(cat)")
         handler = ("--shell", self.RUN + 'while read -r ticket task; do run "$task"; echo "task-done $ticket $?"; done')
         kinds = [("-j", "2", self.queue, *plain),
@@ -181,7 +181,8 @@ class Cancelling(SeededCase):
 
     def feed(self):
         endings = self.chance.choices(["good", "flaky", "slow"], [10, 2, 2], k=50)
-        tasks = [f"{self.chance.choice(['keep', 'keep', 'drop'])}-{each}-{at}" for at, each in enumerate(endings)]
+        tasks = [f"{self.chance.choice(['keep', 'keep', 'drop'])}-{each}-{number}"
+                 for number, each in enumerate(endings)]
         tasks[:2] = "drop-flaky-0", "keep-flaky-1"
         lines = [{"id": each, "body": each} for each in tasks]
         for each in self.chance.sample(lines[2:], 12):
@@ -199,16 +200,16 @@ class Cancelling(SeededCase):
         process.communicate()
 
     def test_cancelled_tasks_stay_cancelled_and_the_others_run_once(self):
-        self.own_queue("")
-        self.other = self.own_queue("-other")
+        self.queue_with_cleanup("")
+        self.other = self.queue_with_cleanup("-other")
         self.produce(*self.type)
         # A queue that the producer is just creating can nack a worker's copy.
         for each in (1000, 3000):
             self.channel.queue_declare(self.rung(each), durable=True, arguments=self.rung_arguments(each))
         self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
         kinds = self.chance.sample(range(5), 3)
-        self.hire(kinds[0])
-        self.hire(kinds[1])
+        self.add_worker(kinds[0])
+        self.add_worker(kinds[1])
         for each in self.workers:
             self.hear(each, "working on")
         tasks = self.feed()
@@ -221,7 +222,7 @@ class Cancelling(SeededCase):
         if kills:
             self.kill_a_cancel(selection)
         command = self.start_cancel(selection)
-        self.hire(kinds[2])
+        self.add_worker(kinds[2])
         err = ""
         for line in command.stderr:
             err += line
@@ -267,14 +268,14 @@ class Pipeline(SeededCase):
     """With so few tasks, the queues look empty most of the time."""
 
     def test_wait_returns_only_after_the_last_stage(self):
-        stages = [self.own_queue(suffix) for suffix in ("", "-2", "-3")]
+        stages = [self.queue_with_cleanup(suffix) for suffix in ("", "-2", "-3")]
         tasks = ["flaky-now", self.chance.choice(["good-later", "flaky-later"])]
         for each in stages:
             self.channel.queue_declare(each, durable=True, arguments={"x-queue-type": self.type[1]})
-        idle = self.own_queue("-idle")
+        idle = self.queue_with_cleanup("-idle")
         self.channel.queue_declare(idle, durable=True)
-        for stage, then in zip(stages, (["--then", stages[1]], ["--then", stages[2]], [])):
-            self.start_worker("--queue", self.chance.choice([stage, f"{stage},{idle}"]), *then, "--shell", STAGE)
+        for stage, then_option in zip(stages, (["--then", stages[1]], ["--then", stages[2]], [])):
+            self.start_worker("--queue", self.chance.choice([stage, f"{stage},{idle}"]), *then_option, "--shell", STAGE)
         self.produce(tasks[0])
         self.produce("--delay", f"{self.chance.randrange(500, 2500)}ms", tasks[1])
         self.operate("wait", *WITHIN, *self.chance.sample(stages, 3))

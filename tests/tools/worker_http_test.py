@@ -39,9 +39,9 @@ class Client(ApiCase):
             super().setUpClass()
 
     def ask(self, url, *options, expect=0):
-        said = "".join(self.taskwire("topology", self.queue, "--api-url", url, *options, expect=expect))
-        self.assertNotIn("secret", said)
-        return said
+        output = "".join(self.taskwire("topology", self.queue, "--api-url", url, *options, expect=expect))
+        self.assertNotIn("secret", output)
+        return output
 
     def serve(self, respond, certificate=None):
         """Returns the URL of a server that sends the pieces of respond(target), and records its `logins`."""
@@ -78,15 +78,15 @@ class Client(ApiCase):
         self.assertIn("no policy", out)
 
     def test_logins(self):
-        own_login = self.api_url.replace("//", "//reader:secret%2F%40@")
-        self.assertIn("check the password", self.ask(own_login, expect=77))
+        reader_url = self.api_url.replace("//", "//reader:secret%2F%40@")
+        self.assertIn("check the password", self.ask(reader_url, expect=77))
         self.http("PUT", "users/reader", {"password": "secret/@", "tags": ""})
-        self.assertIn("rabbitmqctl set_user_tags reader management", self.ask(own_login, expect=77))
+        self.assertIn("rabbitmqctl set_user_tags reader management", self.ask(reader_url, expect=77))
         self.http("PUT", "users/reader", {"password": "secret/@", "tags": "management"})
-        self.assertIn("access to vhost '/'", self.ask(own_login, expect=77))
+        self.assertIn("access to vhost '/'", self.ask(reader_url, expect=77))
         self.http("PUT", "permissions/%2F/reader", {"configure": "", "write": "", "read": ""})
         self.http("PUT", f"operator-policies/%2F/{self.queue}", {"pattern": self.queue, "definition": {"expires": 9}})
-        self.assertIn("finding: operator policy", self.ask(own_login, expect=1))
+        self.assertIn("finding: operator policy", self.ask(reader_url, expect=1))
 
     def test_it_follows_a_rotated_login(self):
         url_file = pathlib.Path(self.folder.name, "url")

@@ -97,9 +97,9 @@ class LostNode(OwnBrokerCase, AdminCase):
         """A classic queue counts no consumer for it, so only the roll call shows it."""
         gate = self.gate()
         self.given(b"task")
-        with pika.BlockingConnection(pika.URLParameters(self.lost.url)) as there:
-            there.channel().queue_declare(f"{self.queue}.roll-call", durable=True, auto_delete=True,
-                                          arguments={"x-queue-type": "classic", "x-expires": 60_000})
+        with pika.BlockingConnection(pika.URLParameters(self.lost.url)) as connection:
+            connection.channel().queue_declare(f"{self.queue}.roll-call", durable=True, auto_delete=True,
+                                               arguments={"x-queue-type": "classic", "x-expires": 60_000})
         worker = self.start("--poll", "--once", self.queue, "--shell", gate.shell())
         gate.await_begun()
         self.until_status(running=1, consumers=0)
@@ -174,15 +174,15 @@ class LostNode(OwnBrokerCase, AdminCase):
 
     def test_a_host_that_is_down_delays_only_the_first_connection(self):
         attempts = []
-        with socket.create_server(("127.0.0.1", 0)) as door:
+        with socket.create_server(("127.0.0.1", 0)) as listener:
             def hang_up():
                 while len(attempts) < 10:
-                    attempts.append(door.accept()[0])
+                    attempts.append(listener.accept()[0])
                     attempts[-1].close()
 
             threading.Thread(target=hang_up, daemon=True).start()
             self.produce()
-            first = f"amqp://guest:guest@127.0.0.1:{door.getsockname()[1]}/"
+            first = f"amqp://guest:guest@127.0.0.1:{listener.getsockname()[1]}/"
             self.spawn("worker", self.queue, "true", url=f"{first},{self.url}")
             self.until_status(workers=1)  # the answer takes a second connection
             self.assertEqual(len(attempts), 1)

@@ -68,8 +68,8 @@ class Move(AdminCase):
         self.set_policy(f"^{self.target}$", {"max-length": 7})
         self.given(*[b"task"] * 30)
         self.channel.queue_declare(self.target, durable=True)
-        for said in ("no task is lost", "up to 1 of its oldest"):
-            self.assertIn(said, self.taskwire("move", self.queue, self.target, expect=75)[1])
+        for expected in ("no task is lost", "up to 1 of its oldest"):
+            self.assertIn(expected, self.taskwire("move", self.queue, self.target, expect=75)[1])
             self.until_count(30)
 
     def test_a_cautious_move_does_not_outrun_consumers_that_could_hide_a_limit(self):
@@ -107,9 +107,9 @@ class Move(AdminCase):
 
     def test_it_says_how_to_take_delayed_tasks_along(self):
         self.produce("--delay", "90m", "later")
-        said = self.taskwire("move", "--create", self.queue, self.target)[1]
-        self.assertIn("1 task waiting", said)
-        self.taskwire(*said.splitlines()[-1].split()[1:])
+        err = self.taskwire("move", "--create", self.queue, self.target)[1]
+        self.assertIn("1 task waiting", err)
+        self.taskwire(*err.splitlines()[-1].split()[1:])
         moved = self.take(self.target)[1]
         self.assertEqual((moved.expiration, "task-not-before" in moved.headers, "x-death-due-in" in moved.headers),
                          (None, True, False))

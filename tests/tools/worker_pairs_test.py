@@ -35,7 +35,7 @@ echo "begin $run $(date +%s.%N)" >>"$0"
 case $TASK_ATTEMPT$all in 1*bad*) result=failed;; *) result=done;; esac
 echo $result $run $(echo "$all" | cut -d' ' -f1) >>"$0"
 [ $result = done ]"""
-Line = collections.namedtuple("Line", "what worker slot queue size attempt redelivered rest")
+Line = collections.namedtuple("Line", "event worker slot queue size attempt redelivered rest")
 
 
 def pairs_of(row):
@@ -64,12 +64,12 @@ class Pairs(WorkerCase):
         bad = set(range(5, TASK_COUNT, 12)) if row["failures"] else set()
         for name, suffix in itertools.product(shared_limits(row), ("", ".waiting")):
             self.addCleanup(self.channel.queue_delete, f"{queues[0]}.shared-{name}{suffix}")
-        for place, queue in enumerate(queues):
+        for index, queue in enumerate(queues):
             for suffix in ("", ".failed", ".retry.100", ".retry.1000"):
                 self.addCleanup(self.channel.queue_delete, queue + suffix)
-            if row["queue type"] == "single active" and place == 0:
+            if row["queue type"] == "single active" and index == 0:
                 self.channel.queue_declare(queue, durable=True, arguments={"x-single-active-consumer": True})
-            numbers = range(TASK_COUNT)[place::len(queues)]
+            numbers = range(TASK_COUNT)[index::len(queues)]
             for part, delay in ((numbers[3:], ()), (numbers[:3], ("--delay", "1500ms") * row["delays"])):
                 subprocess.run([worker_support.PRODUCER, "-q", "--url", self.broker, "--create", "--queue-type",
                                 "quorum" if row["queue type"] == "quorum" else "classic", *delay, queue],
@@ -107,29 +107,30 @@ class Pairs(WorkerCase):
         self.check_outcomes(lines, bad)
         self.check_limits(row, lines)
         if "rate" in shared_limits(row):
-            starts = sorted(float(each.rest[0]) for each in lines if each.what == "begin")
+            starts = sorted(float(each.rest[0]) for each in lines if each.event == "begin")
             self.assertGreater(starts[SHARED["rate"]] - begin, 1)
         self.assertEqual([self.count(each) for each in queues], [0] * len(queues))
 
     def check_outcomes(self, lines, bad):
-        done = sorted((int(body), int(each.attempt)) for each in lines if each.what == "done" for body in each.rest)
+        done = sorted((int(body), int(each.attempt)) for each in lines if each.event == "done" for body in each.rest)
         self.assertEqual(done, [(each, 1 + (each in bad)) for each in range(TASK_COUNT)])
-        failed = [each for each in lines if each.what == "failed"]
+        failed = [each for each in lines if each.event == "failed"]
         self.assertEqual(sorted(int(each.rest[0]) for each in failed if each.size == "1"), sorted(bad))
-        of_failed_batches = {body for each in failed if each.size != "1" for body in each.rest}
-        again = {body for each in lines if each.what != "begin" and each.redelivered == "1" for body in each.rest}
-        self.assertEqual(again, of_failed_batches)
+        failed_batch_bodies = {body for each in failed if each.size != "1" for body in each.rest}
+        redelivered = {body for each in lines if each.event != "begin" and each.redelivered == "1"
+                       for body in each.rest}
+        self.assertEqual(redelivered, failed_batch_bodies)
 
     def check_limits(self, row, lines):
         busy, starts = set(), collections.defaultdict(list)
         for each in lines:
             self.assertLessEqual(int(each.size), row["batch"] or 1)
             self.assertLessEqual(int(each.slot), row["jobs"])
-            self.assertEqual((each.worker, each.slot) in busy, each.what != "begin")
+            self.assertEqual((each.worker, each.slot) in busy, each.event != "begin")
             busy ^= {(each.worker, each.slot)}
             if "jobs" in shared_limits(row):
                 self.assertLessEqual(len(busy), SHARED["jobs"])
-            if each.what == "begin":
+            if each.event == "begin":
                 starts[each.worker].append((float(each.rest[0]), int(each.size)))
         for runs in starts.values() if row["rate"] else ():
             # The burst is a tenth of the rate, and the first command may have been slow to start.

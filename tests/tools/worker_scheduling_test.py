@@ -324,7 +324,7 @@ class Trouble(SchedulingCase):
 
 
 class BrokerTrouble(OwnBrokerCase, SchedulingCase):
-    def member(self, verb, queue):
+    def control_raft_member(self, verb, queue):
         self.node.call(f"ra:{verb}_server(quorum_queues, {{'%2F_{queue}', node()}}).")
 
     def url_of_user(self, configure, read):
@@ -338,21 +338,21 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         worker = self.start("-vv", "--strict", *self.both, "--shell",
                             f'{self.record}; [ $(wc -l <{self.ledger}) != 1 ] || {{ {self.gate.shell()}; }}')
         self.gate.await_begun()
-        self.member("stop", self.other)
+        self.control_raft_member("stop", self.other)
         self.gate.let_go()
-        said = self.hear(worker, "trying again")
-        self.assertIn(self.other, said)
+        err = self.hear(worker, "trying again")
+        self.assertIn(self.other, err)
         # The fetch for federation comes next, and a task that crosses its cancel is redelivered; see
         # tests/everyday/known-failures. The next poll shows that it is over.
-        while "poll queue 1" not in said.partition("fetch 1 from queue 1")[2]:
-            said += self.hear(worker, "\n")
+        while "poll queue 1" not in err.partition("fetch 1 from queue 1")[2]:
+            err += self.hear(worker, "\n")
         self.fill(self.queue, range(20))
         self.until_runs(21, self.queue)
-        self.member("restart", self.other)
+        self.control_raft_member("restart", self.other)
         self.until_runs(1, self.other)
-        said += self.stop(worker)
-        self.assertNotIn("connection lost", said)
-        self.assertNotIn(f"queue '{self.queue}' is back", said)
+        err += self.stop(worker)
+        self.assertNotIn("connection lost", err)
+        self.assertNotIn(f"queue '{self.queue}' is back", err)
         self.assertEqual([run for run in self.runs() if run[1] != "0"], [])
 
     def test_a_fetched_task_outlasts_the_consumer_timeout(self):

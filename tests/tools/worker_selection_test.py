@@ -96,7 +96,7 @@ class PeekOrder(SelectionCase):
         proxy = MethodProxy(self.broker)
         self.addCleanup(proxy.stop)
         publishes = itertools.count()
-        proxy.refuses = lambda which, _frame: which == PUBLISH and next(publishes) == 50
+        proxy.refuses = lambda method_id, _frame: method_id == PUBLISH and next(publishes) == 50
         self.broker = proxy.url
         self.assertIn("may be there twice", self.taskwire("peek", "-n", "1", self.queue, expect=75)[1])
         self.assertEqual(set(self.bodies()), set(numbers(300)))
@@ -145,8 +145,8 @@ class Selection(SelectionCase):
         self.addCleanup(proxy.stop)
         intruders = [intruder]
 
-        def intrude(which, frame):
-            if self.starts_a_pass(which, frame) and intruders:
+        def intrude(method_id, frame):
+            if self.starts_a_pass(method_id, frame) and intruders:
                 intruders.pop()()
             return False
 

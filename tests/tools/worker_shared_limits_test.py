@@ -100,27 +100,27 @@ class SharedLimits(AdminCase):
         """A broker that shuts down refuses the permits' connection while the main one is still open."""
         self.tasks(1)
         gate, proxy = self.gate(), self.use_proxy()
-        proxy.refuses = lambda which, frame: which == START_OK and b"(permits)" in frame
+        proxy.refuses = lambda method_id, frame: method_id == START_OK and b"(permits)" in frame
         worker = self.start_gated(gate)
         gate.await_begun()
-        proxy.refuses = lambda which, frame: which == START_OK and b"(permits)" not in frame
+        proxy.refuses = lambda method_id, frame: method_id == START_OK and b"(permits)" not in frame
         proxy.reset_connections()
         self.hear(worker, "--shared-jobs can be checked again")
         until(lambda: self.permit_count() == 1, "the permit")
 
     def test_a_worker_that_cannot_check_the_limit_reports_it(self):
-        gate, line = self.gate(), self.permits + ".waiting"
+        gate, waiting_queue = self.gate(), self.permits + ".waiting"
         self.tasks(2)
         self.work("--shared-jobs", "1", "--once", self.queue, "true")
         worker = self.start_gated(gate, "--must-exist")
         gate.await_begun()
-        self.channel.queue_delete(line)
-        self.assertIn(line, self.hear(worker, "no task starts"))
+        self.channel.queue_delete(waiting_queue)
+        self.assertIn(waiting_queue, self.hear(worker, "no task starts"))
         self.tasks(1)
         gate.let_go()
         worker_support.until_childless(worker)
         self.assertEqual(self.count(), 1)
-        self.channel.queue_declare(line, durable=True, arguments={"x-queue-type": "quorum"})
+        self.channel.queue_declare(waiting_queue, durable=True, arguments={"x-queue-type": "quorum"})
         gate.await_begun()
 
     def test_a_foreign_queue_is_left_alone(self):
@@ -198,7 +198,7 @@ class SharedLimits(AdminCase):
         probes = []
         self.tasks(2)
         self.work("--shared-jobs", "1", "--once", self.queue, "true")
-        self.channel.basic_consume(self.permits, lambda _, __, got, ___: probes.append(got), auto_ack=True)
+        self.channel.basic_consume(self.permits, lambda *delivery: probes.append(delivery[2]), auto_ack=True)
         self.start("--shared-jobs", "1", self.queue, "true")
         until(lambda: self.channel.connection.process_data_events() or len(probes) >= 4, "the probes")
         self.assertIn([each.message_id for each in probes[:4]], (list("0246"), list("1357")))
@@ -257,9 +257,9 @@ class SharedLimits(AdminCase):
         quota = ("--shared-rate", "2/d", "--shared-burst", "2", self.queue, "true")
         self.tasks(3)
         self.work("--max-tasks", "2", *quota)
-        said = self.hear(self.start(*quota), "is reached")
-        self.assertIn("up to 1d00h", said)
-        self.assertNotIn("purge", said)
+        message = self.hear(self.start(*quota), "is reached")
+        self.assertIn("up to 1d00h", message)
+        self.assertNotIn("purge", message)
 
     def test_the_permissions_of_a_shared_limit(self):
         limits = ("--shared-jobs", "1", "--shared-rate", "1/h", self.queue)

@@ -17,7 +17,7 @@ from worker_support import PATIENCE_S, until
 FAILS_ONCE = '[ "$TASK_ATTEMPT" = 2 ] && cat'
 
 
-class SideJobCase(AdminCase):
+class ServicesCase(AdminCase):
     rungs_ms = (100, 1000)
 
     def start_behind_proxy(self, *arguments):
@@ -43,7 +43,7 @@ class SideJobCase(AdminCase):
         return worker
 
 
-class Cost(SideJobCase):
+class Cost(ServicesCase):
     def test_the_second_connection_is_open_only_while_it_is_used(self):
         self.produce()
         worker = self.start_behind_proxy("--health", self.folder.name + "/health", "--retry", "100ms", self.queue,
@@ -67,7 +67,7 @@ class Cost(SideJobCase):
         self.assertEqual(sum(".paused" in each for each in self.proxy.refusals), 1)
 
 
-class BrokenServices(SideJobCase):
+class BrokenServices(ServicesCase):
     """The services of one queue fail, and then hang, while the tasks of another are retried and reply."""
 
     def run_tasks(self):
@@ -76,7 +76,7 @@ class BrokenServices(SideJobCase):
         self.assertEqual("".join(out.split()), "abcdefgh")
         return time.monotonic() - begin
 
-    def check(self, which, suffix, provoke, *options):
+    def check(self, method_id, suffix, provoke, *options):
         self.produce()
         for hangs in (False, True):
             with self.subTest(hangs=hangs):
@@ -86,7 +86,7 @@ class BrokenServices(SideJobCase):
                 worker = self.start_behind_proxy("--reply", "--retry", "100ms", "--queue", f"{self.queue}:2,{other}",
                                                  *options, "--shell", FAILS_ONCE)
                 usual_s = self.run_tasks()
-                self.proxy.disturb(which, other + suffix, hangs)
+                self.proxy.disturb(method_id, other + suffix, hangs)
                 provoke(other)
                 self.assertTrue(self.proxy.was_hit.wait(PATIENCE_S))
                 disturbed_s = self.run_tasks()
@@ -125,7 +125,7 @@ class BrokenServices(SideJobCase):
             self.end(worker)
 
 
-class Pause(SideJobCase):
+class Pause(ServicesCase):
     def test_no_task_starts_while_the_marker_cannot_be_read(self):
         self.produce()
         worker = self.start_behind_proxy(self.queue, "cat")
@@ -187,7 +187,7 @@ class Pause(SideJobCase):
         gate.await_begun(3)
 
 
-class SpecialQueues(SideJobCase):
+class SpecialQueues(ServicesCase):
     def test_a_pause_keeps_a_consumer_only_where_it_is_needed_whatever_the_name(self):
         base = self.queue
         letter = "é" if self.version == (3, 13) else "я"  # see the next test
@@ -230,7 +230,7 @@ class SpecialQueues(SideJobCase):
         until(lambda: self.consumers() == 1, "the consumer")
 
 
-class Endings(SideJobCase):
+class Endings(ServicesCase):
     def test_a_retry_that_another_worker_has_run_is_not_awaited(self):
         gate = self.gate()
         self.produce("fails", "slow")

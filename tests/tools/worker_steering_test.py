@@ -140,8 +140,8 @@ class Peek(AdminCase):
         self.until_count(4)
         self.assertEqual(self.peek("-n", "2"), "ab")
         self.until_count(4)
-        found = [(body, how.redelivered or "task-seen-by" in properties.headers)
-                 for how, properties, body in (self.take() for _ in range(4))]
+        found = [(body, delivery.redelivered or "task-seen-by" in properties.headers)
+                 for delivery, properties, body in (self.take() for _ in range(4))]
         shown, others = [(b"a", True), (b"b", True)], [(b"c", False), (b"d", False)]
         self.assertEqual(found, shown + others if self.version >= (4, 3) else others + shown)
 

@@ -34,7 +34,7 @@ PAGE = os.sysconf("SC_PAGE_SIZE")  # the capacity of the smallest pipe
 
 
 class Cell(typing.NamedTuple):
-    way: str
+    mode: str
     jobs: int
     output: str
     stream: str  # the one that has the fault; both: as after 2>&1
@@ -47,7 +47,7 @@ class Cell(typing.NamedTuple):
         return self.fault if self.stream != "stderr" and self.output != "discard" else None
 
     def is_meaningless(self):
-        if self.way != "no command":
+        if self.mode != "no command":
             return False
         if (self.jobs, self.output) != (1, "raw"):
             return True  # --jobs and --output apply to commands only
@@ -55,14 +55,14 @@ class Cell(typing.NamedTuple):
         return self.ending == "TERM" and self.stdout_fault in ("closed", "full", "gone")
 
     def documented_status(self):
-        if self.stdout_fault == "closed" and self.way == "no command":
+        if self.stdout_fault == "closed" and self.mode == "no command":
             return 64
         if self.stdout_fault == "stalled" and self.ending != "empty":
             return 75
         return {"full": 75, "gone": 141}.get(self.stdout_fault, 0)
 
     def body(self, task):
-        return task + "x" * PAGE if self.way == "no command" else task
+        return task + "x" * PAGE if self.mode == "no command" else task
 
 
 def all_cells():
@@ -94,16 +94,16 @@ class Run:
         result = ["-j", str(cell.jobs), "--output", cell.output]
         result += {"TERM": [], "max-time": ["--max-time", f"{MAX_TIME_S}s"],
                    "empty": ["--exit-when-empty"]}[cell.ending]
-        result += {"batch": ["--batch", "3"], "stay-open": ["--stay-open", "--prefetch", "4"]}.get(cell.way, [])
+        result += {"batch": ["--batch", "3"], "stay-open": ["--stay-open", "--prefetch", "4"]}.get(cell.mode, [])
         result.append(queue)
-        if cell.way == "no command":
+        if cell.mode == "no command":
             return result
         # The hard case: a command is still running when stdout fails, and answers TERM with status 0.
         lingers = cell.stdout_fault in ("full", "gone") and cell.output != "group"
         work = f"""{self.gate.shell()}
             echo "$tasks"; echo "$tasks" >&2; {"sleep 100 & wait" if lingers else ""}
             echo "$tasks" >>{self.ran.name}"""
-        script = (f'while read -r ticket tasks; do {work}; echo "task-done $ticket 0"; done' if cell.way == "stay-open"
+        script = (f'while read -r ticket tasks; do {work}; echo "task-done $ticket 0"; done' if cell.mode == "stay-open"
                   else f"tasks=$(cat); {work}")
         return result + ["--shell", f"trap 'exit 0' TERM; {script}"]
 
@@ -116,7 +116,7 @@ class Run:
         else:
             self.reader = self.cleanup.enter_context(open(reader, "rb"))
             fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, PAGE)
-            if not (self.cell.way == "no command" and self.cell.stdout_fault):  # else one body fills it
+            if not (self.cell.mode == "no command" and self.cell.stdout_fault):  # else one body fills it
                 os.write(writer, b"\n" * PAGE)
         return open(writer, "wb")
 
@@ -132,7 +132,7 @@ class Run:
                                        stderr=self.err if cell.stream == "stdout" else faulty)
         self.cleanup.callback(process.wait)
         self.cleanup.callback(process.kill)
-        if cell.way != "no command":
+        if cell.mode != "no command":
             self.gate.await_begun()
         elif cell.ending == "TERM":
             until(lambda: unread(self.reader) if cell.stdout_fault else os.path.getsize(self.out.name), "a body")
@@ -145,7 +145,7 @@ class Run:
             process = self.start(queue)
         if cell.ending == "TERM":
             process.send_signal(signal.SIGTERM)
-        elif cell.ending == "max-time" and cell.way != "no command":
+        elif cell.ending == "max-time" and cell.mode != "no command":
             time.sleep(MAX_TIME_S)  # a worker without stderr shows no sign of it
         self.gate.let_go(len(TASKS))
         printed = []
@@ -164,7 +164,7 @@ class Run:
             reading.join()
         elif cell.stdout_fault == "stalled":
             printed.append(self.reader.read())
-        if cell.output == "discard" or (cell.stdout_fault == "closed" and cell.way != "no command"):
+        if cell.output == "discard" or (cell.stdout_fault == "closed" and cell.mode != "no command"):
             return status, tasks_in(self.ran.read())
         self.out.seek(0)
         output = b"".join(printed) + self.out.read()
