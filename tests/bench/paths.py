@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What results, chains, several queues and batches cost beside the plain path, on a private RabbitMQ.
+"""What results, chains, several queues and batches cost compared with the plain path, on a private RabbitMQ.
 
 rates     tasks per second on quorum queues, in interleaved rounds
 requests  requests and channels of a worker with 20 queues, idle and at 2 tasks per second
@@ -97,7 +97,7 @@ class Paths:
 
     @staticmethod
     def rate(count, done):
-        """From the first task on."""
+        """Returns tasks per second, timed from the first finished task until `done()` reaches `count`."""
         start, first = time_until(done), done()
         return (count - first) / (time_until(lambda: done() >= count) - start)
 
@@ -150,7 +150,7 @@ class Paths:
         """Yields a row for each load. An acknowledgement counts as a request."""
         proxy = MethodProxy(self.url)
         with self.queues(20, 0) as names, self.worker(names, "--url", proxy.url, "--", "/bin/true"):
-            time.sleep(15)  # its start is not measured
+            time.sleep(15)  # the worker's startup is not measured
             for rate in (0, 2):
                 before = proxy.request_count
                 for tick in range(2 * window_s):

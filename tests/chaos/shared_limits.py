@@ -135,7 +135,7 @@ def burst(stack, node):
 
 
 def waiting(stack, node):
-    """A request waits for its answer, so each is one read from a socket."""
+    """Measures the requests of waiting workers. Requests are synchronous, so each is one socket read in the broker."""
     def read_count():
         return time.time(), sum(map(int, node.do("ctl", "-s", "list_connections", "recv_cnt").split()))
 

@@ -3,7 +3,7 @@
 
 Tasks are published in rounds, and each replacement or restart happens in the middle of one. By the handlers' ledger,
 no task may be lost or start early. The newest workers may repeat only tasks of a round with a restart, and their
-memory, descriptors and channels must be flat. They have the second half of the rounds to themselves.
+memory, descriptors and channels must be flat. Only they run in the second half of the rounds.
 """
 import argparse
 import collections
@@ -22,8 +22,8 @@ QUEUE = "upgrade"
 WORKER_COUNT = 2
 ROUND_SIZE_MAX = 20_000
 ROUND_PATIENCE_S = 300  # a retry that is due during a restart can be hidden for three minutes
-GROWTH_MAX = {"rss_kb": 4096, "fds": 2, "channels": 4}  # of all workers; second connections come and go
-# Of each twenty tasks, these fail once, are delayed, and have their result awaited.
+GROWTH_MAX = {"rss_kb": 4096, "fds": 2, "channels": 4}  # summed over workers, with room for second connections
+# By its number modulo PERIOD, a task fails once, is delayed, or has its result awaited.
 PERIOD, FLAKY, DELAYED, AWAITED = 20, {0, 1}, {2, 3}, {1, 3, 4}
 
 HANDLER = """
@@ -55,13 +55,13 @@ class RunLedger:
         return len(self.may_repeat) - 1
 
     def is_complete(self):
-        """Judges the new lines; true if each task has succeeded."""
+        """Checks the new lines of the ledger, and returns whether every task has succeeded."""
         for line in self.tail.lines():
             number, status, generation, is_early = map(int, line.split())
             assert not is_early, f"task {number} has started early"
             self.runs[generation] += 1
             if earlier := self.run_by[status][number]:
-                self.repeats[earlier] += 1  # that worker has not settled it
+                self.repeats[earlier] += 1  # the earlier worker did not settle the task
                 assert earlier != self.newest or self.may_repeat[number], f"task {number} ran twice without a restart"
             self.run_by[status][number] = generation
         return 0 not in self.run_by[0]
@@ -72,7 +72,7 @@ class Upgrade:
         self.programs = dict(enumerate(programs, 1))  # by generation
         self.broker, self.folder, self.cleanup = broker, folder, cleanup
         self.ledger = RunLedger(os.path.join(folder, "ledger"), len(programs))
-        self.generation = 1  # of the producers
+        self.generation = 1  # the generation that producers use
         self.finish(self.start(1, "producer", "--create", QUEUE))
         self.workers = [self.start_worker(1) for _ in range(WORKER_COUNT)]
 
@@ -81,7 +81,7 @@ class Upgrade:
         return self.cleanup.enter_context(contextlib.closing(Process(self.folder, subcommand, command, with_input)))
 
     def finish(self, process, allowed=(0,)):
-        """Returns the lines of its stdout."""
+        """Waits for the process to exit, and returns the lines of its stdout."""
         process.popen.wait(ROUND_PATIENCE_S)
         process.check_end(allowed)
         with contextlib.closing(process):
@@ -94,7 +94,7 @@ class Upgrade:
 
     def replace(self, index, generation):
         self.workers[index].popen.terminate()
-        self.finish(self.workers[index], (0, 75))  # 75: it has returned tasks
+        self.finish(self.workers[index], (0, 75))  # 75: the worker has requeued tasks
         self.workers[index] = self.start_worker(generation)
         self.generation = generation
 
@@ -166,7 +166,7 @@ class Upgrade:
             print(f"round {number + 1} of {2 * half}: {len(self.ledger.may_repeat)} tasks", flush=True)
             if number >= half:
                 samples.append(self.resources())
-        self.finish(self.start(self.generation, "wait", "--timeout", f"{PATIENCE_S}s", QUEUE))  # 0: none has failed
+        self.finish(self.start(self.generation, "wait", "--timeout", f"{PATIENCE_S}s", QUEUE))  # 0: no task has failed
         assert self.ledger.is_complete()
         for generation, program in self.programs.items():
             print(f"{program}: {self.ledger.runs[generation]} runs, {self.ledger.repeats[generation]} repeated")

@@ -46,7 +46,7 @@ class ApplicationCase(PageCase):
 
 
 class Hook(http.server.BaseHTTPRequestHandler):
-    """Gives the first request with each key the status in its body, and later ones 200."""
+    """Answers the first request for each key with the status that its body names, and later requests with 200."""
     protocol_version = "HTTP/1.1"
 
     def do_POST(self):
@@ -114,7 +114,7 @@ class Others(ApplicationCase):
         self.save("submit.mjs", "javascript")
         self.shell("sed s/mails/unserved/ submit.mjs >unserved.mjs && taskwire producer --create unserved")
         waiting = self.start("node", "unserved.mjs", "0", stderr=subprocess.PIPE)
-        self.shell("taskwire worker --once unserved")  # it does not reply
+        self.shell("taskwire worker --once unserved")  # this worker does not reply
         broker("ctl", "close_all_connections", "-p", self.url.rpartition("/")[2], "test")
         self.assertIn("disconnected", waiting.communicate(timeout=60)[1])
         self.check_submitter("node submit.mjs")
@@ -129,7 +129,7 @@ class Others(ApplicationCase):
                 self.assertRegex(self.shell("""./handler <<<'{"ticket":"t","body":"12abc"}'"""), "^task-done t 1")
 
     def start_postgresql(self):
-        """A private server that listens only on a socket in its folder. It refuses to run as root."""
+        """Starts a private server that listens only on a socket in its folder. PostgreSQL refuses to run as root."""
         folder = self.home / "postgresql"
         folder.mkdir()
         pg_ctl = f"{max(glob.glob('/usr/lib/postgresql/*/bin/pg_ctl'))} -D {folder}"

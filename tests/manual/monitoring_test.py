@@ -132,7 +132,7 @@ class Counts(ScrapedCase):
             self.channel.queue_delete(each)
         self.until_counts(waiting=0)
         self.publish(b"1")
-        self.until_counts(waiting=1)  # so there has been another count
+        self.until_counts(waiting=1)  # this shows that the worker has counted again
         self.assertEqual(self.missing_queue_errors()[earlier_count:].count(self.failed), 1)
         self.assertEqual(self.missing_queue_errors().count(self.rung(10_000)), 1)
         self.assertEqual(get(self.worker_address, "/ready"), "ok\n")

@@ -1,5 +1,5 @@
 """The reference pages have a table entry for each name that the sources in tools/ give a command or the broker,
-the README shows the tutorial's code, and texts for users have the field's vocabulary.
+the README shows the tutorial's code, and texts for users avoid the project's private words.
 
 Usage: reference_test.py ROOT
 """

@@ -27,7 +27,7 @@ class AdminCase(WorkerCase):
         return json.loads(self.taskwire("status", "--json", self.queue, *options)[0])
 
     def until_status(self, **expected):
-        """A list is compared by its length."""
+        """Waits until `status --json` has these values. For `workers`, give their number."""
         def matches():
             found = self.status()
             return all((len(found[name]) if name == "workers" else found[name]) == value
@@ -45,7 +45,7 @@ class AdminCase(WorkerCase):
         return done.stdout
 
     def add_user(self, limits, configure):
-        """Returns its URL. `limits` is the content of an Erlang map."""
+        """Returns the new user's URL. `limits` is the content of an Erlang map."""
         self.rabbitmqctl("eval", f"""U = <<"{self.queue}">>, All = <<".*">>, M = rabbit_auth_backend_internal,
             M:add_user(U, <<"pw">>, U), M:set_permissions(U, <<"/">>, <<"{configure}">>, All, All, U),
             M:set_user_limits(U, #{{{limits}}}, U).""")
@@ -56,7 +56,10 @@ class AdminCase(WorkerCase):
         self.addCleanup(self.rabbitmqctl, "clear_policy", self.queue)
 
     def starts_a_pass(self, method_id, frame):
-        """For a MethodProxy. Between its count and its first read, a pass publishes to no queue to detect an alarm."""
+        """Tells a MethodProxy's callback whether a command is about to read through the queue.
+
+        After counting the tasks and before reading one, a command publishes an unroutable message to detect an alarm.
+        """
         return method_id == PUBLISH and self.queue.encode() not in frame
 
     def bodies(self, queue=None):

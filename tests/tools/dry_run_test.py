@@ -1,4 +1,4 @@
-"""taskwire producer --dry-run, and through it --csv and --records beside Python's own readers.
+"""taskwire producer --dry-run. Its output also shows that --csv and --records agree with Python's parsers.
 
 Usage: dry_run_test.py TASKWIRE
 """

@@ -14,7 +14,7 @@ int timerfd_settime(int fd, int flags, const void* value, void* old_value) {
 
 
 def with_faketime(folder, **settings):
-    """Returns the environment. The program faketime would stay as the parent, and take the signals."""
+    """Returns an environment that preloads libfaketime. The faketime wrapper would intercept the test's signals."""
     shim = os.path.join(folder, "real_timerfd.so")
     subprocess.run(["cc", "-shared", "-fPIC", "-o", shim, "-x", "c", "-"], input=REAL_TIMERFD, text=True, check=True)
     library = subprocess.check_output(["faketime", "now", "printenv", "LD_PRELOAD"], text=True).strip()

@@ -15,14 +15,14 @@ class MethodProxy:
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = url.replace(f":{broker.port}", f":{self.listener.getsockname()[1]}")
         self.fault = None
-        self.refuses = lambda method_id, frame: False  # then it drops the connection
+        self.refuses = lambda method_id, frame: False  # if true, the proxy drops the connection
         self.was_hit = threading.Event()
         self.has_timed_out = threading.Event()  # the client has given up on a request that hangs
         self.connections = set()
         self.channels = set()
-        self.consumers = []  # the client, the broker, the channel and the request of each
+        self.consumers = []  # (client socket, broker socket, channel, basic.consume frame)
         self.request_count = 0
-        self.refusals = []  # the broker logs each as an error
+        self.refusals = []  # the texts of the broker's channel errors, which it also logs
         threading.Thread(target=self.accept, daemon=True).start()
 
     def disturb(self, method_id, name, hangs):
@@ -101,7 +101,7 @@ def refused_ack(channel):
 
 
 def frames_of(peer):
-    """Yields the channel, the method if it has one, and the bytes of each frame."""
+    """Yields the channel, the method id (or None), and the bytes of each frame."""
     with contextlib.suppress(OSError), peer.makefile("rb") as source:
         while len(head := source.read(7)) == 7:
             kind, channel, size = struct.unpack(">BHI", head)

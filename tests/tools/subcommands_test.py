@@ -1,4 +1,4 @@
-"""The one program: its subcommands, its other names, and the two levels of help.
+"""The taskwire program: its subcommands, links such as taskwire-worker, usage errors, and -h and --help.
 
 Usage: subcommands_test.py TASKWIRE
 """

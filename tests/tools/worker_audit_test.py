@@ -40,7 +40,7 @@ class Scenario:
     outcome: str
     action: str = "wait"  # or "fill", "crash" or "expire"
     operator_policy: dict = None
-    arguments: dict = None  # of a queue that another program has declared
+    arguments: dict = None  # if another program has declared the queue
     verdict: str = None  # if it does not follow from the outcome
     work: str = dataclasses.field(default_factory=lambda: "audit-" + uuid.uuid4().hex[:8])
 
@@ -50,7 +50,7 @@ class Scenario:
 
 
 def scenarios(version):
-    """Those in which nothing should happen come last, so that they are checked last."""
+    """Scenarios that keep their message come last, so that the broker has had the most time to remove it."""
     yield from (Scenario(role, EXPIRES, "deleted") for role in SUFFIXES)
     yield Scenario("work", TTL, "to failed")
     yield Scenario("work", TTL, "dropped", arguments=CLASSIC)
@@ -61,7 +61,7 @@ def scenarios(version):
     yield from (Scenario(role, TTL, "dropped") for role in ("reply", "schedule", "starts"))
     yield Scenario("work", {"max-length-bytes": 5}, "dropped", "fill", arguments=CLASSIC)
     yield Scenario("work", LENGTH | DROP_HEAD, "to failed", "fill")
-    yield Scenario("retry", LENGTH | DROP_HEAD, "to work", "fill", verdict="finding")  # for the overflow
+    yield Scenario("retry", LENGTH | DROP_HEAD, "to work", "fill", verdict="finding")  # because of drop-head
     yield Scenario("failed", DROP_HEAD, "dropped", "fill", operator_policy=LENGTH)
     yield Scenario("failed", LENGTH | {"overflow": "reject-publish-dlx"}, "dropped", "fill")
     yield from (Scenario(role, LENGTH, "rejected", "fill") for role in ("work", "retry", "failed"))
@@ -77,8 +77,8 @@ def scenarios(version):
         yield from (Scenario(role, DELAY, "hidden", "crash") for role in ("work", "failed", "schedule"))
         yield Scenario("work", DELAY, "kept", "crash", operator_policy={"delayed-retry-type": "disabled"})
     yield Scenario("starts", {"dead-letter-exchange": "amq.direct"}, "to exchange", "expire")
-    yield Scenario("failed", TTL | {"queue-mode": "lazy"}, "kept")  # not for quorum queues
-    yield Scenario("reply", TTL | {"delivery-limit": 5}, "kept")  # not for classic queues
+    yield Scenario("failed", TTL | {"queue-mode": "lazy"}, "kept")  # quorum queues ignore this policy
+    yield Scenario("reply", TTL | {"delivery-limit": 5}, "kept")  # classic queues ignore this policy
     yield Scenario("failed", {"dead-letter-exchange": "amq.direct", "dead-letter-strategy": "at-most-once"}, "kept")
 
 
@@ -92,7 +92,7 @@ class Audit(ApiCase):
         self.addCleanup(self.http, "DELETE", path)
 
     def audit(self, *options, queue=None, expect=0):
-        """Returns what follows the list of queues."""
+        """Returns the audit report, which follows the list of queues."""
         out, _ = self.taskwire("topology", "--api-url", self.api_url, queue or self.queue, *options, expect=expect)
         return out.partition("\n\n")[2]
 
@@ -103,7 +103,7 @@ class Audit(ApiCase):
                        stdout=subprocess.DEVNULL)
 
     def predict(self, case):
-        """Audits before taskwire's queues exist."""
+        """Checks the audit's verdict before taskwire's queues exist, and returns the report."""
         pattern = "^" + re.escape(case.queue).replace(re.escape(ID), ".+") + "$"
         for kind, definition in ("policies", case.policy), ("operator-policies", case.operator_policy):
             if definition:
@@ -147,7 +147,7 @@ class Audit(ApiCase):
         return case.work + SUFFIXES.get(case.outcome.removeprefix("to "), ".site")
 
     def observe(self, case):
-        if case.outcome == "deleted":  # a question over AMQP would renew a classic queue
+        if case.outcome == "deleted":  # a passive declare would reset a classic queue's expiry
             until(lambda: not self.http("GET", f"queues/%2F?page=1&name={case.queue}")["items"], "the expiry")
         elif case.outcome in ("dropped", "hidden"):
             if case.action == "fill":
@@ -159,7 +159,7 @@ class Audit(ApiCase):
             self.assertEqual(self.take(queue)[2], b"first")
 
     def stored_counts(self):
-        """These include the messages that AMQP does not count."""
+        """Returns the message count of each queue, including messages that queue.declare does not count."""
         listed = self.rabbitmqctl("list_queues", "name", "messages", "--formatter", "json")
         return {each["name"]: each["messages"] for each in json.loads(listed)}
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`taskwire cancel`, in the queues and in the workers.
+"""`taskwire cancel`, for tasks that wait in a queue and for tasks that a worker holds.
 
 Usage: worker_cancel_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -81,7 +81,7 @@ class InQueues(CancelCase):
         last_at = time.time()
         out = self.taskwire("cancel", "--dry-run", "--match", "bad", self.queue)[0]
         self.assertEqual(out, f"bad-retry\tretrying\t{self.rung(10000)}\nbad-delay\tdelayed\t{self.rung(10000)}\n")
-        time.sleep(max(0, last_at + 4 - time.time()))  # a wait that started again would be this late
+        time.sleep(max(0, last_at + 4 - time.time()))  # if cancel restarted the delays, they would end 4 s late
         self.assertIn("1 delayed, 1 retrying", self.cancel("--match", "bad", "-y"))
         out = self.work("--max-tasks", "2", self.queue, "--shell", 'echo "$TASK_ID $TASK_ATTEMPT $(date +%s.%N)"')[0]
         runs = [line.split() for line in out.splitlines()]

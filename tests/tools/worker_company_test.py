@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""The operating commands beside live workers, in seeded runs that a ledger outside taskwire judges.
+"""The operating commands beside live workers, in seeded runs.
+
+The tasks record their attempts in a ledger file, and the tests check that file.
 
 Usage: worker_company_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $TASKWIRE_TEST_SEED is the first seed, and $TASKWIRE_TEST_RUNS the number of seeds. Each run has its
@@ -143,7 +145,7 @@ class Company(SeededCase):
             each.terminate()
         for each in self.stopped_workers + self.workers:
             err = each.communicate(timeout=worker_support.PATIENCE_S)[1]
-            self.assertIn(each.returncode, (0, 75), err)  # 75: it has handed tasks back
+            self.assertIn(each.returncode, (0, 75), err)  # 75: the worker has requeued tasks
 
 
 class Cancelling(SeededCase):
@@ -191,7 +193,7 @@ class Cancelling(SeededCase):
         return tasks
 
     def kill_a_cancel(self, selection):
-        """Its messages show how far it has come, whatever the speed of the machine."""
+        """Kills `cancel` after a random number of log lines, which does not depend on the machine's speed."""
         process = self.start_cancel(selection)
         for _ in range(self.chance.randrange(12)):
             process.stderr.readline()
@@ -245,7 +247,7 @@ class Cancelling(SeededCase):
         self.assertTrue(set(reported) <= set(cancelled) <= selected, (err, cancelled))
         if not kills:
             self.assertCountEqual(reported, cancelled, err)
-        if not (kills and self.has_old_worker):  # which may hold a duplicate
+        if not (kills and self.has_old_worker):  # an old worker may hold a duplicate
             self.assertEqual({each for run in self.runs()[run_count:] for each in run} & set(reported), set(), err)
         for each in set(tasks) - set(cancelled):
             self.check_runs(each, set(cancelled), kills)
@@ -255,7 +257,7 @@ class Cancelling(SeededCase):
             self.assertNotRegex(str(self.finish(each, 0)[1]), "not answering|cannot")
 
     def check_runs(self, task, cancelled, may_be_duplicated):
-        """A batch does not count if it has failed, or was terminated."""
+        """Checks how often a task ran, without counting batches that failed or were terminated."""
         runs = [run for run in self.runs() if task in run]
         count = sum(len(run) == 1 or not any("flaky" in each or each in cancelled for each in run) for run in runs)
         if may_be_duplicated:

@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""`taskwire schedule` on a real broker. Usage: worker_cron_test.py PRODUCER WORKER BROKER_SH BROKER_DIR"""
+"""`taskwire schedule` on a real broker.
+
+Usage: worker_cron_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+"""
 import datetime
 import json
 import os
@@ -38,7 +41,7 @@ class Schedule(AdminCase):
         return self.launch(self.program("schedule", *options, "@every 1s", self.queue, "tick"))
 
     def stop(self, scheduler):
-        """A slow broker may leave the last run unconfirmed."""
+        """Accepts exit status 75 if a slow broker has not confirmed the last run."""
         scheduler.terminate()
         err = scheduler.communicate(timeout=PATIENCE_S)[1].decode()
         self.assertEqual(scheduler.returncode, 75 if "may be repeated" in err else 0, err)
@@ -120,7 +123,7 @@ class Schedule(AdminCase):
         scheduler = self.schedule("--create", "--catch-up", "all")
         self.hear(scheduler, "created queue")
         self.hear(scheduler, "published")
-        # A later run belongs to a later turn, so by then a history has been stored.
+        # The scheduler stores its state after each turn, so the state exists once a later run is published.
         self.hear(scheduler, time.strftime("%FT%TZ", time.gmtime(time.time() + 1)))
         self.channel.queue_delete(self.state)
         self.hear(scheduler, "was deleted or has expired")
@@ -327,7 +330,7 @@ class Schedule(AdminCase):
 
     def test_a_reload_reads_the_rules_of_the_zone_again(self):
         def install_zone(hours):
-            """Source: RFC 8536."""
+            """Writes a TZif file (RFC 8536) for a zone with a fixed offset."""
             new = self.file.with_name("new")
             new.write_bytes(struct.pack(">20s6IiBB4s", b"TZif", 0, 0, 0, 0, 1, 4, hours * 3600, 0, 0, b"TST"))
             new.replace(self.file.with_name("City"))

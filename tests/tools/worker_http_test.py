@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The client of --api-url, on the management plugin and on servers that misbehave.
+"""The HTTP client behind --api-url, against the management plugin and against servers that misbehave.
 
 Usage: worker_http_test.py PRODUCER WORKER BROKER_SH CERTIFICATES
 """
@@ -44,7 +44,7 @@ class Client(ApiCase):
         return output
 
     def serve(self, respond, certificate=None):
-        """Returns the URL of a server that sends the pieces of respond(target), and records its `logins`."""
+        """Starts a server that sends the pieces of respond(target) and fills `self.logins`. Returns its URL."""
         logins = self.logins = []
 
         class Handler(socketserver.StreamRequestHandler):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The library's example submit_tasks beside the producer, and with a real worker.
+"""The library's example submit_tasks publishes the same tasks as the producer, and gets results from a worker.
 
 Usage: worker_library_test.py EXAMPLE PRODUCER WORKER BROKER_SH BROKER_DIR
 """

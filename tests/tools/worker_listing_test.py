@@ -37,7 +37,7 @@ class Listing(ApiCase):
         self.work("--once", "--retry", delay, "--jitter", "0", self.queue, "false")
 
     def start_lease(self, *options):
-        """Returns the worker. With several classic queues, it takes leases on every broker."""
+        """Returns a worker that holds a lease. With several classic queues, it needs one on every RabbitMQ version."""
         self.produce("--queue-type", "classic", "task")
         other = "other-" + self.queue
         self.channel.queue_declare(other, durable=True)
@@ -94,7 +94,7 @@ class Listing(ApiCase):
         self.with_api("move", "--cautious", self.queue, target, expect=75)
 
     def limited_target(self, definition):
-        """Returns a queue under that policy, with two tasks. The work queue gets five."""
+        """Returns a queue with two tasks, under a policy with this definition. Puts five tasks into the work queue."""
         target = self.channel.queue_declare("target-" + self.queue, durable=True).method.queue
         self.http("PUT", f"policies/%2F/{target}", {"pattern": target, "definition": definition})
         self.taskwire("producer", target, "x", "y")

@@ -19,7 +19,7 @@ from worker_support import Broker, OwnBrokerCase, until
 
 
 class LostNode(OwnBrokerCase, AdminCase):
-    """The queue and the commands are on the first node. Workers start on the one that is lost."""
+    """The queue and the operating commands use the first node. Workers first connect to the node `lost`."""
 
     @classmethod
     def setUpClass(cls):
@@ -60,7 +60,7 @@ class LostNode(OwnBrokerCase, AdminCase):
                           url=f"{self.lost.url},{self.url}".replace("guest:guest", login))
 
     def add_user_of_0_4_0(self):
-        """It has the permissions that `topology --print ctl` of that release prints. Returns its login."""
+        """Adds a user with the permissions that `topology --print ctl` of 0.4.0 prints, and returns the login."""
         name = self.queue
         configure = rf"^{name}\\.((lease|reply)\\..+|roll-call|paused|schedule)$"
         read = rf"^({name}|{name}\\.failed|{name}\\.((retry|lease|reply)\\..+|roll-call|schedule))$"
@@ -94,7 +94,7 @@ class LostNode(OwnBrokerCase, AdminCase):
         self.until_status(workers=2, running=0, other_consumers=0)
 
     def test_wait_sees_a_fetched_task_through_the_stop_and_the_return_of_that_node(self):
-        """A classic queue counts no consumer for it, so only the roll call shows it."""
+        """A classic queue counts no consumer for a task taken with basic.get, so only the roll call shows the task."""
         gate = self.gate()
         self.given(b"task")
         with pika.BlockingConnection(pika.URLParameters(self.lost.url)) as connection:
@@ -137,13 +137,13 @@ class LostNode(OwnBrokerCase, AdminCase):
         self.assertIn("forget_cluster_node", self.taskwire("delete", "-y", self.queue, expect=75)[1])
 
     def test_a_worker_does_not_wait_for_the_tasks_of_a_node_that_was_stopped(self):
-        """Another client takes its task, and has a consumer that no roll call explains."""
+        """Another client gets the worker's task, with a consumer that does not answer the roll call."""
         gate, taken = self.gate(), []
         self.produce("task")
         worker = self.worker_on_lost_node("--exit-when-empty", "--shell", gate.shell())
         gate.await_begun()
         self.channel.basic_consume(self.queue, lambda *delivery: taken.append(delivery), auto_ack=True)
-        worker.send_signal(signal.SIGSTOP)  # so that it does not get the task back
+        worker.send_signal(signal.SIGSTOP)  # so that the worker does not get the task back
         self.lose("stop")
         until(lambda: self.connection.process_data_events() or taken, "the redelivery")
         worker.send_signal(signal.SIGCONT)
@@ -165,7 +165,7 @@ class LostNode(OwnBrokerCase, AdminCase):
         waiting = self.spawn("wait", self.queue)
         self.assertIn("node", self.hear(waiting, "cannot know whether"))
         self.assertIn("is paused; 2 workers confirmed", self.taskwire("pause", self.queue)[1])
-        self.until_status(workers=2, silent_workers=0)  # it has replaced a queue that does not answer
+        self.until_status(workers=2, silent_workers=0)  # the unresponsive roll-call queue has been replaced
 
         self.bring_back()
         self.assertIn("holds 1 failed task", self.finish(waiting, expect=1)[1])
@@ -184,7 +184,7 @@ class LostNode(OwnBrokerCase, AdminCase):
             self.produce()
             first = f"amqp://guest:guest@127.0.0.1:{listener.getsockname()[1]}/"
             self.spawn("worker", self.queue, "true", url=f"{first},{self.url}")
-            self.until_status(workers=1)  # the answer takes a second connection
+            self.until_status(workers=1)  # to answer, the worker opens a second connection
             self.assertEqual(len(attempts), 1)
 
 

@@ -132,7 +132,7 @@ class Move(AdminCase):
 
 class Peek(AdminCase):
     def test_a_task_whose_copy_is_nacked_stays(self):
-        """A requeue takes the queue over its limit, so it is still full while peek holds a task."""
+        """A requeue takes the queue over its length limit, so the queue is still full while peek holds a task."""
         self.channel.queue_declare(self.queue, durable=True,
                                    arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
         self.channel.confirm_delivery()

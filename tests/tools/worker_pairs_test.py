@@ -100,7 +100,7 @@ class Pairs(WorkerCase):
         for worker in [self.start(*arguments) for _ in range(row["workers"])]:
             _, err = worker.communicate(timeout=worker_support.PATIENCE_S)
             self.assertIn(worker.returncode, (0, 1) if row["breaker"] and bad else (0,), err)
-        if row["end"] == "--exit-when-idle":  # it may end while its breaker is open
+        if row["end"] == "--exit-when-idle":  # the worker may exit while its circuit breaker is open
             self.work("-I", "", *self.arguments_of({**row, "end": "--exit-when-empty"}, queues, 0), *command)
         with open(ledger, encoding="ascii") as file:
             lines = [Line(*each.split()[:7], each.split()[7:]) for each in file]

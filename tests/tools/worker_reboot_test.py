@@ -47,7 +47,7 @@ class Reboot(HomeCase):
             self.gate.let_go(3)
             self.assertEqual(self.finish(replicated, expect=0)[0], b"quorum")
             until(lambda: not self.exists(quorum_queue), "its deletion")  # the broker waits 5 s for the node
-            self.connection.close()  # it would miss its heartbeats
+            self.connection.close()  # the test's connection would miss its heartbeats
             self.hear(worker, "is unavailable; its tasks keep their slots")
             self.assertIn("the broker refused the reply", self.finish(blocked, expect=1)[1])
         finally:

@@ -37,13 +37,13 @@ class Faults(ResultCase):
 
     def test_a_producer_that_takes_no_replies_holds_up_others_only_until_the_timeout(self):
         stuck, replies = self.other_queue(f"x.reply.{uuid.uuid4()}", **FULL), self.other_queue("replies")
-        self.publish(*[b"stuck"] * 15, reply_to=stuck)  # at 6 s each, they would outlast the test's patience
+        self.publish(*[b"stuck"] * 15, reply_to=stuck)  # at 6 s each, these would exceed the test's timeout
         self.publish(b"fine", reply_to=replies)
         self.work("--reply", "--reply-timeout", "1s", "--exit-when-empty", self.queue, "cat", expect=1)
         self.assertEqual((self.bodies(replies), self.count(self.failed)), (["fine"], 15))
 
     def test_a_malformed_direct_reply_to_does_not_block_the_slot(self):
-        """It ends as failed or as done, depending on the broker's version."""
+        """The first task fails or succeeds, depending on the broker's version."""
         self.publish(b"a", reply_to="amq.rabbitmq.reply-to.Zm9v.YmFy")
         self.publish(b"next")
         self.assertEqual(self.start("--reply", self.queue, "cat", bufsize=0).stdout.read(4), b"next")

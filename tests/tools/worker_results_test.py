@@ -34,7 +34,7 @@ class ResultCase(AdminCase):
         return name
 
     def start_producer(self, *arguments, **options):
-        """Returns it and its reply queue."""
+        """Returns the process and the name of its reply queue."""
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
         process = subprocess.Popen(self.program("producer", "-v", "--wait", self.queue, *arguments), bufsize=0,
                                    **options)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire-worker keeps its rules for taking tasks where its options meet each other, or trouble.
+"""taskwire-worker keeps its scheduling rules with combined options, unusual queues and broker faults.
 
 Usage: worker_scheduling_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -137,7 +137,7 @@ class Consumers(SchedulingCase):
         self.fill(self.queue, [])
         self.fill(self.other, [])
         worker = self.start("-vv", "-j1", *self.both, "--shell", self.gate.shell())
-        self.hear(worker, "fetch 1 from queue 2")  # by then it has been idle for seconds
+        self.hear(worker, "fetch 1 from queue 2")  # by then the worker has been idle for seconds
         self.channel.confirm_delivery()
         for each in (self.queue, self.other):
             self.channel.basic_publish("", each, b"task")
@@ -342,8 +342,8 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         self.gate.let_go()
         err = self.hear(worker, "trying again")
         self.assertIn(self.other, err)
-        # The fetch for federation comes next, and a task that crosses its cancel is redelivered; see
-        # tests/everyday/known-failures. The next poll shows that it is over.
+        # Next, the worker consumes briefly, for the sake of federated queues. A task that arrives while it cancels
+        # that consumer is redelivered (see tests/everyday/known-failures), so wait for the poll that follows.
         while "poll queue 1" not in err.partition("fetch 1 from queue 1")[2]:
             err += self.hear(worker, "\n")
         self.fill(self.queue, range(20))

@@ -54,7 +54,7 @@ class SecretCase(AdminCase):
         until(lambda: self.log(subcommand).count(text) >= count, f"'{text}' from the {subcommand}")
 
     def launch_worker(self):
-        """Each task needs a retry, and so the worker's second connection."""
+        """Each task fails once, so the worker needs its second connection to publish the retry."""
         self.worker = self.launch("worker", "--reply", "--retry", "100ms", self.queue, "--shell",
                                   '[ "$TASK_ATTEMPT" -ge 2 ] && cat && echo')
         self.until_logged("working on")
@@ -81,7 +81,7 @@ class SecretCase(AdminCase):
         until(lambda: self.count(self.ticks) > before, "a scheduled run")
 
     def finish_all(self):
-        """Returns their logs."""
+        """Lets the producer finish, checks that no log has a secret, and returns all logs."""
         self.finish(self.producer, 0)
         logs = "".join(self.log(each) for each in ("worker", "schedule", "producer"))
         for each in self.secrets:
@@ -153,7 +153,7 @@ class Tokens(SecretCase, OwnBrokerCase):
             application:set_env(A, key_config, [{{signing_keys, #{{<<"k">> => {{map, Key}}}}}}]).""")
 
     def store_token(self, life_s=TOKEN_LIFE_S, key=SIGNING_KEY):
-        """Returns when it expires."""
+        """Returns the token's expiry time."""
         def encode(data):
             return base64.urlsafe_b64encode(data).rstrip(b"=")
 

@@ -140,7 +140,7 @@ class Selection(SelectionCase):
             self.assertEqual(self.bodies(), [each for each in numbers(6) if each not in expected])
 
     def beside(self, intruder, *command, expect):
-        """Calls `intruder` when `command` has counted the tasks, and has read none. Returns its stderr."""
+        """Calls `intruder` after `command` has counted the tasks and before it reads one. Returns the stderr."""
         proxy = MethodProxy(self.broker)
         self.addCleanup(proxy.stop)
         intruders = [intruder]

@@ -17,7 +17,7 @@ UNIT = (TOOLS / "packaging/taskwire-worker@.service").read_text()
 
 
 def setting(name):
-    """The words of all lines that set it."""
+    """Returns the words of all lines in the unit file that set `name`."""
     return " ".join(re.findall(rf"^{name}=(.*)", UNIT, re.M)).split()
 
 
@@ -92,7 +92,7 @@ class CommandLine(WorkerCase):
 
     def test_the_start_does_not_wait_for_a_broker_that_is_down(self):
         down = self.enterContext(socket.socket())
-        down.bind(("127.0.0.1", 0))  # it does not listen
+        down.bind(("127.0.0.1", 0))  # without listen(), connections are refused
         manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         manager.bind("\0" + self.queue)
         manager.settimeout(PATIENCE_S)
@@ -105,7 +105,7 @@ class CommandLine(WorkerCase):
 
 
 class Settings(ProcessCase):
-    """What only a running systemd acts on; see systemd.service(5) and systemd.exec(5)."""
+    """Only the text of these settings is checked; systemd.service(5) and systemd.exec(5) describe their effect."""
 
     def test_a_command_that_runs_out_of_memory_does_not_stop_the_unit(self):
         self.assertEqual(setting("OOMPolicy"), ["continue"])

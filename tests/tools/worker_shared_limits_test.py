@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""--shared-jobs, --shared-rate, --shared-burst and --shared-limit. ../chaos/shared_limits.py adds broker faults.
+"""--shared-jobs, --shared-rate, --shared-burst and --shared-limit. tests/chaos/shared_limits.py adds broker faults.
 
 Usage: worker_shared_limits_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -143,7 +143,7 @@ class SharedLimits(AdminCase):
 
     def test_a_shared_rate_outlasts_the_worker(self):
         self.tasks(4)
-        for seconds in (1, 3):  # the worker waits before it exits; the broker keeps a record
+        for seconds in (1, 3):  # 1 s: the worker waits before it exits; 3 s: the broker keeps a record of the start
             begin = time.time()
             for _ in range(2):
                 self.work("--shared-rate", f"1/{seconds}s", "--once", self.queue, *self.ledger.command())
@@ -152,7 +152,7 @@ class SharedLimits(AdminCase):
     def test_a_burst_outlasts_its_workers(self):
         quota = ("-j", "4", "--shared-rate", "60/d", "--shared-burst", "30", self.queue, *self.ledger.command())
         self.tasks(40)
-        for _ in range(23):  # each requeues the oldest record, which RabbitMQ 4.0 allows only 20 times
+        for _ in range(23):  # each worker requeues the oldest record, which RabbitMQ 4.0 allows only 20 times
             self.work("--once", *quota)
         workers = [self.start(*quota) for _ in range(3)]
         self.until_count(30, self.queue + ".shared-rate.starts")

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""The worker's services cost little, never hold up tasks, and do not guess.
+"""The worker's background services: the roll call, the pause check, and the checks of its queues.
+
+They put little load on the broker, a failed or hanging one delays no task, and they work with few permissions.
 
 Usage: worker_side_jobs_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -60,7 +62,7 @@ class Cost(ServicesCase):
         self.assertEqual(set(self.proxy.refusals), {f"NOT_FOUND - no exchange '{self.queue}.paused' in vhost '/'"})
 
     def test_a_worker_without_a_roll_call_can_check_for_a_pause_only_once(self):
-        self.produce("5", "0")  # longer than the usual interval
+        self.produce("5", "0")  # the first task outlasts the default --pause-check interval
         worker = self.start_behind_proxy("--must-exist", "--pause-check", "never", "--max-tasks", "2", self.queue,
                                          "sleep", "{}")
         self.finish(worker, 0)

@@ -19,7 +19,7 @@ class SlowDisk(StayOpenCase, OwnBrokerCase):
         self.until_count(count)
 
     def stall_disk(self, overrun_ms):
-        """The broker's write-ahead log stalls until so long after free_disk()."""
+        """Suspends the broker's write-ahead log until `overrun_ms` after free_disk()."""
         self.addCleanup(self.free_disk)
         self.node.do("ctl", "eval", f"""sys:suspend(ra_log_wal), spawn(fun Await() ->
             case filelib:is_file("{self.trigger}") of
@@ -45,7 +45,7 @@ class SlowDisk(StayOpenCase, OwnBrokerCase):
         self.assert_untouched(200 - 41)
 
     def finish_tasks_on_stalled_disk(self, left):
-        """80 tasks, slow enough for an acknowledgement each."""
+        """Runs 80 tasks, so slowly that each is acknowledged separately. Returns the worker."""
         process = self.launch("--prefetch", "80", "--max-tasks", "80",
                               *loop(f"{self.gate.shell()}; sleep 0.005; {DONE}"))
         self.until_count(left)
@@ -69,7 +69,7 @@ class SlowDisk(StayOpenCase, OwnBrokerCase):
 
     def test_the_proof_does_not_count_against_a_waiting_task(self):
         self.fill(86)
-        self.channel.basic_get(self.queue)  # the queue counts its holder as a consumer
+        self.channel.basic_get(self.queue)  # a quorum queue counts this channel as a consumer
         self.assert_clean_exit(self.finish_tasks_on_stalled_disk(5), 5, other_consumers=1)
         self.assert_untouched(5)
 

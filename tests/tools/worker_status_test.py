@@ -145,7 +145,7 @@ class Status(AdminCase):
         self.until_status(workers=1)
         until(lambda: len(sent_sizes()) == 1, "the end of the second connection")
         before = sent_sizes()
-        time.sleep(6)  # longer than any of its intervals
+        time.sleep(6)  # longer than any of the worker's timers
         self.assertEqual(sent_sizes(), before)
 
     def test_a_worker_with_must_exist_declares_nothing(self):

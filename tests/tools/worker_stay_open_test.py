@@ -215,7 +215,7 @@ class Lifetime(StayOpenCase):
 
 class Prefetch(StayOpenCase):
     def hold(self, *arguments):
-        """Returns a worker whose two children are in a task."""
+        """Returns a worker whose two children are each running a task."""
         self.gate = Gate(self.folder.name)
         self.addCleanup(self.gate.close)
         self.given(*[b"task"] * 20)
@@ -255,7 +255,7 @@ class Misbehaviour(StayOpenCase):
     """The table of mistakes in tools/docs/reference.md."""
 
     def fails(self, error, *command):
-        """The first of two tasks fails; so does the second, which shows that the child was replaced."""
+        """Checks that two tasks fail with `error`. The second failure shows that the child was replaced."""
         self.given(b"a", b"b")
         _, err = self.serve("--retry", "none", *command, expect=1)
         for _ in range(2):

@@ -270,7 +270,7 @@ class Wait(AdminCase):
     def test_exit_statuses(self):
         self.taskwire("wait", self.queue, expect=78)
         self.produce()
-        self.taskwire("wait", self.queue, env=os.environ | {"TASKWIRE_TIMEOUT": "1ms"})  # that is the worker's
+        self.taskwire("wait", self.queue, env=os.environ | {"TASKWIRE_TIMEOUT": "1ms"})  # a worker's setting
         self.produce("task")
         self.assertIn("unknown", self.taskwire("wait", "--timeout", "1s", self.queue, expect=75)[1])
         self.start("--retry", "none", self.queue, "false")
@@ -311,12 +311,12 @@ class Wait(AdminCase):
     def test_the_lease_of_a_killed_worker_keeps_it_waiting(self):
         gate = self.gate()
         self.produce("--queue-type", "classic", "task")
-        other = self.queue + "-other"  # with several classic queues, a worker takes leases on every broker
+        other = self.queue + "-other"  # with several classic queues, a worker needs leases on every version
         self.channel.queue_declare(other, durable=True)
         self.addCleanup(self.channel.queue_delete, other)
         worker = self.start("-v", "--ack-deadline", "1s", "--queue", f"{self.queue},{other}", "--shell", gate.shell())
         self.hear(worker, "has the task now")
-        foreign = self.connection.channel()  # its warning shows that wait has asked the worker
+        foreign = self.connection.channel()  # the warning about its consumers shows that wait has asked the worker
         for _ in range(3):
             foreign.basic_consume(self.queue, lambda *_: None)
         waiting = self.start_waiting()

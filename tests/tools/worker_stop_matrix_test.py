@@ -24,11 +24,11 @@ from unread import unread
 from worker_support import Gate, WorkerCase, until
 
 TASKS = {f"task-{number}." for number in range(6)}
-CONCURRENT_CELLS = 64  # most of them only wait
+CONCURRENT_CELLS = 64  # most cells only wait
 CONCURRENT_STARTS = 4  # so that each worker has started long before its --max-time
 MAX_TIME_S = 5
 STALL_S = 4  # longer than a stopped worker waits for its reader
-# The watchdog waits for 60 s, so it has not ended a worker that exits in time.
+# Shorter than the watchdog's 60 s, so a worker that exits in time has done so without the watchdog.
 EXIT_TIME_S = 30
 PAGE = os.sysconf("SC_PAGE_SIZE")  # the capacity of the smallest pipe
 
@@ -37,13 +37,13 @@ class Cell(typing.NamedTuple):
     mode: str
     jobs: int
     output: str
-    stream: str  # the one that has the fault; both: as after 2>&1
+    stream: str  # the stream that has the fault; "both" is like 2>&1
     fault: str
     ending: str
 
     @property
     def stdout_fault(self):
-        """What happens when the worker writes a task's output."""
+        """The fault that the worker meets when it writes a task's output, or None."""
         return self.fault if self.stream != "stderr" and self.output != "discard" else None
 
     def is_meaningless(self):
@@ -116,7 +116,7 @@ class Run:
         else:
             self.reader = self.cleanup.enter_context(open(reader, "rb"))
             fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, PAGE)
-            if not (self.cell.mode == "no command" and self.cell.stdout_fault):  # else one body fills it
+            if not (self.cell.mode == "no command" and self.cell.stdout_fault):  # otherwise one body fills the pipe
                 os.write(writer, b"\n" * PAGE)
         return open(writer, "wb")
 
@@ -146,7 +146,7 @@ class Run:
         if cell.ending == "TERM":
             process.send_signal(signal.SIGTERM)
         elif cell.ending == "max-time" and cell.mode != "no command":
-            time.sleep(MAX_TIME_S)  # a worker without stderr shows no sign of it
+            time.sleep(MAX_TIME_S)  # without stderr, the worker cannot report that the time is up
         self.gate.let_go(len(TASKS))
         printed = []
         reading = threading.Thread(target=lambda: printed.append(self.reader.read()), daemon=True)
@@ -226,7 +226,7 @@ class Watchdog(WorkerCase):
         process = self.start("--log-format", "json", self.queue, "--shell", "sleep 1000 & echo $!; wait")
         grandchild = int(process.stdout.readline())
         self.freeze_event_loop(process)
-        for _ in range(6):  # three must count, and it shows no sign of having seen one
+        for _ in range(6):  # three signals must arrive, and the frozen worker confirms none
             signals.send_another(process, signal.SIGTERM)
         _, err = self.finish(process, expect=75)
         self.assertIn("this is a bug", json.loads(err.splitlines()[-1])["remedy"])
