@@ -5,8 +5,7 @@ The tasks record their attempts in a ledger file, and the tests check that file.
 
 Usage: worker_company_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 $TASKWIRE_TEST_SEED is the first seed, and $TASKWIRE_TEST_RUNS the number of seeds. Each run has its
-own queues, so several of these programs can share a broker. $TASKWIRE_TEST_OLD_WORKER names the
-taskwire-worker of a release without `cancel`, which then joins half of the runs of that command.
+own queues, so several of these programs can share a broker.
 """
 import collections
 import fcntl
@@ -25,7 +24,6 @@ from admin_support import AdminCase
 IS_LONG = os.environ.get("TASKWIRE_TEST_LONG") == "1"
 FIRST_SEED = int(os.environ.get("TASKWIRE_TEST_SEED") or (time.time() if IS_LONG else 1))
 RUN_COUNT = int(os.environ.get("TASKWIRE_TEST_RUNS") or (20 if IS_LONG else 2))
-OLD_WORKER = os.environ.get("TASKWIRE_TEST_OLD_WORKER")
 RETRY = ("--retry", "100ms")
 WITHIN = ("--within", "10s")  # for a loaded machine
 
@@ -168,9 +166,7 @@ class Cancelling(SeededCase):
                  ("-j", "2", "--queue", f"{self.queue},{self.other}", *plain),
                  ("--batch", "3", "--batch-wait", "50ms", self.queue, *plain),
                  ("--stay-open", "--prefetch", "4", self.queue, *handler)]
-        is_old = self.has_old_worker and not self.workers
-        self.workers.append(self.start("-v", "--retry", "3s", *kinds[kind], cwd=self.folder.name,
-                                       executable=OLD_WORKER if is_old else None))
+        self.workers.append(self.start("-v", "--retry", "3s", *kinds[kind], cwd=self.folder.name))
 
     def runs(self):
         return [line.split() for line in self.ledger.read_text().splitlines()]
@@ -208,7 +204,7 @@ class Cancelling(SeededCase):
         # A queue that the producer is just creating can nack a worker's copy.
         for each in (1000, 3000):
             self.channel.queue_declare(self.rung(each), durable=True, arguments=self.rung_arguments(each))
-        self.workers, self.has_old_worker, kills = [], OLD_WORKER and self.seed % 4 < 2, self.seed % 3 == 0
+        self.workers, kills = [], self.seed % 3 == 0
         kinds = self.chance.sample(range(5), 3)
         self.add_worker(kinds[0])
         self.add_worker(kinds[1])
@@ -236,10 +232,10 @@ class Cancelling(SeededCase):
         reported = re.findall(r"cancelled (\S+): ", err)
         print(self.seed, err.splitlines()[-1], flush=True)
         if "--match" in selection:
-            self.assertEqual(command.returncode, 75 if self.has_old_worker else 0, err)
+            self.assertEqual(command.returncode, 0, err)
         else:
             self.assertEqual(command.returncode, int(set(reported) != selected), err)
-        self.assertEqual("did not take part" in err, bool(self.has_old_worker), err)
+        self.assertNotIn("did not take part", err)
         self.operate("wait", *WITHIN, "--retry", "3s", self.queue, expect=int(self.count(self.queue + ".failed") > 0))
         failed = [json.loads(each) for each in self.operate("failed", self.queue, "ls", "--json").splitlines()]
         self.assertLessEqual({each["error"] for each in failed}, {"cancelled"})
@@ -247,8 +243,7 @@ class Cancelling(SeededCase):
         self.assertTrue(set(reported) <= set(cancelled) <= selected, (err, cancelled))
         if not kills:
             self.assertCountEqual(reported, cancelled, err)
-        if not (kills and self.has_old_worker):  # an old worker may hold a duplicate
-            self.assertEqual({each for run in self.runs()[run_count:] for each in run} & set(reported), set(), err)
+        self.assertEqual({each for run in self.runs()[run_count:] for each in run} & set(reported), set(), err)
         for each in set(tasks) - set(cancelled):
             self.check_runs(each, set(cancelled), kills)
         self.hear(self.workers[2], "working on")

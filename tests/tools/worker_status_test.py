@@ -2,11 +2,9 @@
 """taskwire status and top, and the roll call behind them.
 
 Usage: worker_status_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
-$TASKWIRE_OLD_WORKER can name a worker of a release that has no roll call.
 """
 import collections
 import json
-import os
 import re
 import shlex
 import signal
@@ -23,10 +21,6 @@ HOUR_MS = 3_600_000
 
 class Status(AdminCase):
     rungs_ms = (HOUR_MS,)
-
-    def start_old_worker(self, *arguments):
-        old = os.environ.get("TASKWIRE_OLD_WORKER")
-        return self.start(*arguments, executable=old) if old else self.start("--no-roll-call", *arguments)
 
     def queues_by_rabbitmqctl(self):
         rows = json.loads(self.rabbitmqctl("list_queues", "name", "messages_ready", "messages_unacknowledged",
@@ -54,7 +48,7 @@ class Status(AdminCase):
         self.produce(*"abcdefg")
         self.until_status(ready=7, running=3, waiting=3, failed=2, paused=False, workers=2, other_consumers=0)
 
-        self.start_old_worker(self.queue, "--shell", gate.shell())
+        self.start("--no-roll-call", self.queue, "--shell", gate.shell())
         gate.await_begun()
         foreign = self.connection.channel()
         foreign.basic_qos(prefetch_count=1)
