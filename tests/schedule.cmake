@@ -2,26 +2,33 @@
 # their durations only from an earlier run in the same folder; so the long ones are listed here. A
 # name stands for each test that ends with it, on every RabbitMQ version.
 set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
-    package-consumer.fetched simulation-fixed bench-broker producer-faults worker-cluster
-    worker-health worker-lease worker-outage worker-pairs worker-retry worker-scheduling
-    worker-silence worker-steering worker-stop_matrix broker.client broker.fault away rolling
-    worker-side_jobs chaos.children chaos.cluster chaos.schedules chaos.shared_limits everyday
-    chaos.cluster_calls chaos.cluster_limits everyday-cluster everyday-cluster-short broker.hosted
-    worker-reboot worker-lost_node loop.examples testing.faults)
+    package-consumer.fetched simulation-fixed bench-modes_and_report producer-broker_faults
+    broker-classic_queue_node_down worker-health_and_metrics worker-consumer_timeout
+    worker-reconnect worker-option_combinations worker-retries worker-scheduling_edge_cases
+    worker-unresponsive_broker delete-queue_and_leftovers worker-stop_with_broken_output
+    broker.client broker.fault away rolling worker-background_services chaos.children chaos.cluster
+    chaos.schedules chaos.shared_limits everyday chaos.cluster_calls chaos.cluster_limits
+    everyday-cluster everyday-cluster-short broker.hosted producer-results_in_node_outage
+    stats-roll_call_on_lost_node loop.examples testing.faults)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
-    tools.process worker-shared_limits blocking.slow-exit
-    producer-broker worker-broker worker-delay worker-failed worker-policies worker-result_faults
-    worker-status worker-stay_open worker-supply worker-company manual.recipes
-    worker-cron worker-listing worker-lost_results worker-audit worker-http chaos.schedule_deploys
-    worker-hosting worker-secrets worker-cancel v5.peers v5.management testing.in-process broker.recovery)
+    tools.process worker-shared_limits blocking.slow-exit producer-publishing worker-running_tasks
+    worker-delays_and_priorities failed-list_retry_remove broker-hosted_policies
+    commands-result_faults status-counts_and_workers worker-stay_open worker-queues_rate_and_batches
+    commands-beside_live_workers manual.recipes schedule-recurring_tasks management-queue_listing
+    producer-lost_results topology-policy_audit management-http_client chaos.schedule_deploys
+    broker-server_settings broker-password_rotation cancel-queued_and_running v5.peers v5.management
+    testing.in-process broker.recovery)
 
 # These mostly wait for timers, so more of them fit beside each other.
-set(waiting_tests worker-secrets worker-lost_node worker-reboot
-    lib.client lib.consumer lib.loss lib.refusal blocking.scripted tools.process
-    worker-shared_limits blocking.slow-exit
-    producer-faults worker-cluster worker-delay worker-ending worker-health worker-lease worker-lost_results
-    worker-outage worker-pairs worker-retry worker-scheduling worker-silence worker-stay_open
-    worker-steering worker-stop_matrix worker-supply worker-side_jobs worker-cron broker.fault away)
+set(waiting_tests broker-password_rotation stats-roll_call_on_lost_node
+    producer-results_in_node_outage lib.client lib.consumer lib.loss lib.refusal blocking.scripted
+    tools.process worker-shared_limits blocking.slow-exit producer-broker_faults
+    broker-classic_queue_node_down worker-delays_and_priorities worker-signals_and_exit
+    worker-health_and_metrics worker-consumer_timeout producer-lost_results worker-reconnect
+    worker-option_combinations worker-retries worker-scheduling_edge_cases
+    worker-unresponsive_broker worker-stay_open delete-queue_and_leftovers
+    worker-stop_with_broken_output worker-queues_rate_and_batches worker-background_services
+    schedule-recurring_tasks broker.fault away)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -28,7 +28,7 @@ import measuring
 import rabbitmq
 from results import interleave
 
-sys.path += [str(pathlib.Path(__file__).resolve().parent.parent / each) for each in ("tools", "everyday")]
+sys.path += [str(pathlib.Path(__file__).resolve().parent.parent / each) for each in ("tools/support", "everyday")]
 from method_proxy import MethodProxy  # noqa: E402
 from proxy import Proxy  # noqa: E402
 

@@ -37,13 +37,6 @@ if(TARGET taskwire_example_blocking_worker)
         PROPERTIES RESOURCE_LOCK task_queue)
 endif()
 
-if(TARGET taskwire_example_submit_tasks AND TARGET taskwire-cli)
-    taskwire_add_test(tools.worker-library extra BROKER EVERY_VERSION
-        COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/tools/worker_library_test.py
-            $<TARGET_FILE:taskwire_example_submit_tasks> ${producer} ${worker} ${broker_sh}
-            ${broker_dir})
-endif()
-
 set(snippets ${CMAKE_CURRENT_SOURCE_DIR}/snippets.py)
 set(page ${PROJECT_SOURCE_DIR}/lib/docs/coming-from.md)
 add_custom_command(OUTPUT coming_from.cpp COMMAND ${snippets} write ${page} coming_from.cpp

@@ -9,7 +9,7 @@
 #include "played.hpp"
 
 /// Both kinds of `work_queue` on the RabbitMQ of $AMQP_URL. The test takes the worker's part, to
-/// choose when and what it replies; tools/worker_library_test.py has real workers.
+/// choose when and what it replies; library_interop_test.py has real workers.
 namespace taskwire::test::work_queues {
 namespace {
 

@@ -15,7 +15,7 @@ import uuid
 
 from chaos_support import LONG, Broker, until
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools", "support"))
 from run_ledger import RunLedger  # noqa: E402
 
 TASKWIRE, BROKER_SH = sys.argv[1:3]

@@ -25,7 +25,7 @@ import pika
 
 from chaos_support import LONG
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "tools", "support"))
 import signals  # noqa: E402
 from worker_support import PATIENCE_S, Gate, until  # noqa: E402
 

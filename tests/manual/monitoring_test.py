@@ -19,7 +19,7 @@ import urllib.request
 import yaml
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2]
-sys.path.append(str(SOURCE / "tests/tools"))
+sys.path.append(str(SOURCE / "tests/tools/support"))
 import worker_support  # noqa: E402
 from worker_support import PATIENCE_S, WorkerCase, until  # noqa: E402
 

@@ -13,77 +13,105 @@ foreach(subcommand IN ITEMS producer worker status top wait peek move cancel pur
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
+set(suite_environment PYTHONPATH=${here}/support TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
+set(usual_arguments ${producer} ${worker} ${broker_sh})
 
-taskwire_add_test(tools.subcommands fast COMMAND ${python} ${here}/subcommands_test.py ${taskwire})
+# Registers .../FOLDER/NAME_test.py as tools.FOLDER-NAME, with the options of taskwire_add_test.
+function(add_suite path tier) # [OPTION...] [ARGUMENTS WORD...]
+    cmake_parse_arguments(PARSE_ARGV 2 suite "" "" ARGUMENTS)
+    if(NOT suite_ARGUMENTS)
+        set(suite_ARGUMENTS ${usual_arguments})
+        if(BROKER IN_LIST ARGN)
+            list(APPEND suite_ARGUMENTS ${broker_dir})
+        endif()
+    endif()
+    string(REGEX REPLACE "^(.*/)?(.+)/(.+)$" "tools.\\2-\\3" name ${path})
+    taskwire_add_test(${name} ${tier} ${suite_UNPARSED_ARGUMENTS}
+        COMMAND ${python} ${here}/${path}_test.py ${suite_ARGUMENTS}
+        ENVIRONMENT ${suite_environment})
+endfunction()
 
-taskwire_add_test(tools.dry-run default COMMAND ${python} ${here}/dry_run_test.py ${taskwire})
+set(slow_outages OWN_BROKER EVERY_VERSION_IF_LONG PROPERTIES TIMEOUT 1500)
+
+add_suite(main/subcommands_and_help fast ARGUMENTS ${taskwire})
+
+add_suite(commands/beside_live_workers extra BROKER EVERY_VERSION)
+if(TARGET taskwire_example_submit_tasks)
+    add_suite(commands/library_interop extra BROKER EVERY_VERSION
+        ARGUMENTS $<TARGET_FILE:taskwire_example_submit_tasks> ${usual_arguments} ${broker_dir})
+endif()
+add_suite(commands/result_faults extra BROKER EVERY_VERSION)
+
+add_suite(commands/bench/modes_and_report extra BROKER ARGUMENTS ${bench} ${broker_sh})
+add_suite(commands/cancel/queued_and_running extra BROKER EVERY_VERSION)
+add_suite(commands/delete/queue_and_leftovers extra BROKER EVERY_VERSION)
+add_suite(commands/failed/list_retry_remove default BROKER EVERY_VERSION)
+add_suite(commands/move/between_queues default BROKER EVERY_VERSION)
+add_suite(commands/schedule/recurring_tasks extra BROKER EVERY_VERSION)
+add_suite(commands/status/counts_and_workers extra BROKER EVERY_VERSION)
+add_suite(commands/topology/compare_print_prune extra BROKER EVERY_VERSION)
+add_suite(commands/topology/policy_audit extra OWN_BROKER EVERY_VERSION)
+
+add_suite(commands/producer/broker_faults extra OWN_BROKER EVERY_VERSION
+    ARGUMENTS ${producer} ${broker_sh})
+add_suite(commands/producer/dry_run_and_csv default ARGUMENTS ${taskwire})
+add_suite(commands/producer/jsonl_and_bindings default BROKER EVERY_VERSION)
+add_suite(commands/producer/lost_results extra BROKER EVERY_VERSION)
+add_suite(commands/producer/publishing default BROKER EVERY_VERSION MAIN_SUITE
+    ARGUMENTS ${producer} ${broker_sh})
+add_suite(commands/producer/results_in_node_outage extra ${slow_outages})
+
+add_suite(commands/worker/background_services extra BROKER EVERY_VERSION)
+add_suite(commands/worker/broker_races default ARGUMENTS ${worker})
+add_suite(commands/worker/broker_upgrade default ARGUMENTS ${worker})
+add_suite(commands/worker/child_processes default BROKER)
+add_suite(commands/worker/consumer_timeout extra ${slow_outages})
+add_suite(commands/worker/delays_and_priorities extra BROKER EVERY_VERSION)
+add_suite(commands/worker/environment_and_output default BROKER)
+add_suite(commands/worker/health_and_metrics extra BROKER)
+add_suite(commands/worker/local_faults default BROKER EVERY_VERSION)
+add_suite(commands/worker/option_combinations extra BROKER EVERY_VERSION_IF_LONG)
+add_suite(commands/worker/output_modes_and_json_log extra BROKER)
+add_suite(commands/worker/queues_rate_and_batches default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
+add_suite(commands/worker/reconnect extra OWN_BROKER EVERY_VERSION
+    ARGUMENTS ${usual_arguments} $<TARGET_FILE:taskwire_fault_proxy>)
+add_suite(commands/worker/reply_and_then default BROKER EVERY_VERSION MAIN_SUITE)
+add_suite(commands/worker/retries default BROKER EVERY_VERSION)
+add_suite(commands/worker/running_tasks default BROKER EVERY_VERSION_IF_LONG MAIN_SUITE)
+add_suite(commands/worker/scheduling_edge_cases extra BROKER EVERY_VERSION)
+add_suite(commands/worker/shared_limits extra BROKER EVERY_VERSION)
+add_suite(commands/worker/signals_and_exit default BROKER EVERY_VERSION)
+add_suite(commands/worker/slow_broker_disk extra BROKER)
+add_suite(commands/worker/stay_open default BROKER EVERY_VERSION MAIN_SUITE)
+add_suite(commands/worker/stop_with_broken_output extra BROKER)
+add_suite(commands/worker/systemd_unit default BROKER)
+add_suite(commands/worker/unresponsive_broker extra ${slow_outages})
+
+add_suite(queues/broker/channel_and_queue_limits default BROKER EVERY_VERSION)
+add_suite(queues/broker/classic_queue_node_down extra ${slow_outages})
+add_suite(queues/broker/hosted_policies extra OWN_BROKER EVERY_VERSION)
+add_suite(queues/broker/password_rotation extra BROKER EVERY_VERSION_IF_LONG)
+add_suite(queues/broker/permissions extra BROKER EVERY_VERSION)
+add_suite(queues/broker/server_settings extra BROKER EVERY_VERSION_IF_LONG)
+add_suite(queues/broker/tls default BROKER PROPERTIES RESOURCE_LOCK taskwire_client
+    ARGUMENTS ${usual_arguments} ${broker_dir} ${certificates_dir})
+add_suite(queues/browse/task_selection extra BROKER EVERY_VERSION)
+add_suite(queues/management/http_client extra OWN_BROKER CERTIFICATES
+    ARGUMENTS ${usual_arguments} ${certificates_dir})
+add_suite(queues/management/queue_listing extra BROKER)
+add_suite(queues/stats/roll_call_on_lost_node extra ${slow_outages})
+
+# The two classes of this file need different builds.
+set(hostile ${python} ${here}/queues/broker/hostile_servers_test.py ${producer} ${worker})
+taskwire_add_test(tools.broker-hostile_servers extra COMMAND ${hostile} Hostile
+    ENVIRONMENT ${suite_environment} ${taskwire_asan_lean})
+if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
+    taskwire_add_test(tools.broker-hostile_servers-flood extra GROUP release
+        COMMAND ${hostile} Flood ENVIRONMENT ${suite_environment})
+endif()
+
 taskwire_add_test(oracles-croniter extra
     COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/oracles/croniter_test.py ${taskwire})
-
-# The programs against scripted servers.
-taskwire_add_test(tools.hostile extra
-    COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker} Hostile
-    ENVIRONMENT ${taskwire_asan_lean})
-if(NOT TASKWIRE_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
-    taskwire_add_test(tools.hostile-flood extra GROUP release
-        COMMAND ${python} ${here}/hostile_test.py ${producer} ${worker} Flood)
-endif()
-foreach(part IN ITEMS script upgrade)
-    taskwire_add_test(tools.worker-${part} default
-        COMMAND ${python} ${here}/worker_${part}_test.py ${worker})
-endforeach()
-
-# The programs on the shared broker.
-taskwire_add_test(tools.producer-broker default BROKER EVERY_VERSION MAIN_SUITE
-    COMMAND ${python} ${here}/producer_broker_test.py ${producer} ${broker_sh})
-taskwire_add_test(tools.producer-script default BROKER EVERY_VERSION
-    COMMAND ${python} ${here}/producer_script_test.py ${producer} ${worker} ${broker_sh}
-        ${broker_dir})
-function(add_worker_tests tier) # [OPTION...] SUITES NAME...
-    cmake_parse_arguments(PARSE_ARGV 1 tests "" "" SUITES)
-    foreach(suite IN LISTS tests_SUITES)
-        taskwire_add_test(tools.worker-${suite} ${tier} BROKER ${tests_UNPARSED_ARGUMENTS}
-            COMMAND ${python} ${here}/worker_${suite}_test.py ${producer} ${worker} ${broker_sh}
-                ${broker_dir}
-            ENVIRONMENT TASKWIRE_SANITIZE=${TASKWIRE_SANITIZE})
-    endforeach()
-endfunction()
-add_worker_tests(default SUITES commands output service)
-add_worker_tests(default EVERY_VERSION SUITES ending failed faults limits move retry)
-add_worker_tests(default EVERY_VERSION MAIN_SUITE SUITES results stay_open)
-add_worker_tests(default EVERY_VERSION_IF_LONG MAIN_SUITE SUITES broker supply)
-add_worker_tests(extra SUITES health listing log slow_disk stop_matrix)
-add_worker_tests(extra EVERY_VERSION
-    SUITES company cron delay lost_results result_faults rights scheduling shared_limits
-        selection side_jobs status steering topology)
-add_worker_tests(extra EVERY_VERSION SUITES cancel)
-add_worker_tests(extra EVERY_VERSION_IF_LONG SUITES hosting pairs secrets)
-taskwire_add_test(tools.tls default BROKER
-    COMMAND ${here}/tls_test.py ${producer} ${worker} ${broker_sh} ${broker_dir} ${certificates_dir}
-    PROPERTIES RESOURCE_LOCK taskwire_client)
-taskwire_add_test(tools.bench-broker extra BROKER
-    COMMAND ${python} ${here}/bench_broker_test.py ${bench} ${broker_sh})
-
-# These need the management plugin.
-foreach(suite audit policies)
-    taskwire_add_test(tools.worker-${suite} extra OWN_BROKER EVERY_VERSION
-        COMMAND ${python} ${here}/worker_${suite}_test.py ${producer} ${worker} ${broker_sh})
-endforeach()
-taskwire_add_test(tools.worker-http extra OWN_BROKER CERTIFICATES
-    COMMAND ${python} ${here}/worker_http_test.py ${producer} ${worker} ${broker_sh}
-        ${certificates_dir})
-
-# These stop, suspend and kill their brokers.
-taskwire_add_test(tools.producer-faults extra OWN_BROKER EVERY_VERSION
-    COMMAND ${python} ${here}/producer_faults_test.py ${producer} ${broker_sh})
-taskwire_add_test(tools.worker-outage extra OWN_BROKER EVERY_VERSION
-    COMMAND ${python} ${here}/worker_outage_test.py ${producer} ${worker} ${broker_sh}
-        $<TARGET_FILE:taskwire_fault_proxy>)
-foreach(part IN ITEMS cluster lost_node lease reboot silence)
-    taskwire_add_test(tools.worker-${part} extra OWN_BROKER EVERY_VERSION_IF_LONG
-        COMMAND ${python} ${here}/worker_${part}_test.py ${producer} ${worker} ${broker_sh}
-        PROPERTIES TIMEOUT 1500)
-endforeach()
 
 # The README's demo, on the program that it builds.
 taskwire_add_test(tools.quickstart extra

@@ -1,0 +1,207 @@
+#!/usr/bin/env python3
+"""taskwire status and top, and the roll call behind them.
+
+Usage: counts_and_workers_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+"""
+import collections
+import json
+import re
+import shlex
+import signal
+import subprocess
+import time
+
+import worker_support
+from admin_support import AdminCase
+from terminal import needs_terminal
+from worker_support import OwnBrokerCase, until
+
+HOUR_MS = 3_600_000
+
+
+class Status(AdminCase):
+    rungs_ms = (HOUR_MS,)
+
+    def queues_by_rabbitmqctl(self):
+        rows = json.loads(self.rabbitmqctl("list_queues", "name", "messages_ready", "messages_unacknowledged",
+                                           "consumers", "--formatter", "json"))
+        return {each["name"].removeprefix(self.queue): (each["messages_ready"], each["messages_unacknowledged"],
+                                                        each["consumers"])
+                for each in rows if each["name"].startswith(self.queue)}
+
+    def test_it_agrees_with_a_ledger_and_with_rabbitmqctl(self):
+        gate = self.gate()
+        self.produce("fails", "fails too")
+        self.work("--max-tasks", "2", "--retry", "none", self.queue, "false", expect=1)
+        self.produce("--delay", "1h", "delayed", "delayed too")
+        self.produce("retried")
+        self.work("--once", "--retry", "1h", "--jitter", "0", self.queue, "false")
+        self.produce("long")
+        leasing = self.start("-v", "--ack-deadline", "2s", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        lease_count = int(self.version < (4, 3))
+        if lease_count:
+            self.hear(leasing, "lease queue")
+        self.produce("secret", "secret")
+        self.start("-j", "2", self.queue, "--shell", gate.shell())
+        gate.await_begun(2)
+        self.produce(*"abcdefg")
+        self.until_status(ready=7, running=3, waiting=3, failed=2, paused=False, workers=2, other_consumers=0)
+
+        self.start("--no-roll-call", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        foreign = self.connection.channel()
+        foreign.basic_qos(prefetch_count=1)
+        foreign.basic_consume(self.queue, lambda *_: None)
+        self.until_status(ready=5, running=None, waiting=3, failed=2, workers=2, other_consumers=2)
+        found = self.status()
+        self.assertEqual(sorted((each["busy"], each["slots"], each["running"]) for each in found["workers"]),
+                         [(1, 1, 1), (2, 2, 2)])
+        self.assertNotRegex(json.dumps(found), "secret|guest")
+        text = self.taskwire("status", self.queue)[0]
+        self.assertRegex(text, rf"\n{self.queue} +5 +3\+ +3 +2 +2\+ +active\n")
+        self.assertIn("2 consumers", text)
+
+        def agrees():  # the broker's statistics lag by some seconds
+            queues = self.queues_by_rabbitmqctl()
+            return (queues[""], queues[".failed"][0], queues[f".retry.{HOUR_MS}"][0],
+                    sum(name.startswith(".lease.") for name in queues)) == (
+                        (5, 5 - lease_count, found["consumers"]), 2, 3, lease_count)
+        until(agrees, "the same counts from rabbitmqctl")
+        gate.let_go(20)
+
+    def test_the_tasks_that_a_worker_has_fetched_are_no_other_consumers(self):
+        gate = self.gate()
+        self.produce("a", "b")
+        self.start("--batch", "2", self.queue, "--shell", gate.shell())
+        gate.await_begun()
+        self.until_status(running=2, other_consumers=0)
+        gate.let_go()
+
+    def test_a_busy_worker_with_several_queues_is_counted_exactly(self):
+        self.taskwire("producer", "--create", self.queue, input="task\n" * 2000)
+        self.start("-j", "4", "--queue", f"{self.queue},{self.failed}", "--", "sleep", "0.05")
+        self.until_status(workers=1)
+        self.assertEqual([self.status("--within", "20s")["other_consumers"] for _ in range(20)], [0] * 20)
+
+    def test_without_a_worker_waiting_is_a_lower_bound(self):
+        self.produce("--delay", "1h", "later")
+        self.assertRegex(self.taskwire("status", self.queue)[0], r"(?s) 0 +1\+ +0 .*retry delays were not checked")
+        self.assertEqual(self.status()["waiting"], 1)
+        self.start(self.queue, "true")
+        self.until_status(workers=1)
+        self.assertNotRegex(self.taskwire("status", "--within", "20s", self.queue)[0], r"\+|not checked")
+
+    def test_top_asks_once_for_what_is_missing(self):
+        self.declare()
+        self.taskwire("top", "-n", "7", "-d", "100ms", self.queue)
+        errors = re.findall(rf"no \w+ '({self.queue}\S*)'", self.broker_log())
+        self.assertEqual(set(collections.Counter(errors).values()), {1})
+
+    def test_top_notices_a_first_worker_and_what_it_creates(self):
+        def until_printed(text):
+            self.assertTrue(any(text in line for line in top.stdout), text)
+
+        self.given(b"1", b"65")
+        top = subprocess.Popen(self.program("top", "-d", "100ms", self.queue), stdout=subprocess.PIPE, text=True)
+        self.addCleanup(self.end, top)
+        until_printed("waiting 0+, failed 0, workers 0")
+        self.start("--retry", "1h", self.queue, "--shell", "exit $(cat)")
+        until_printed("waiting 1, failed 1, workers 1")
+        self.taskwire("pause", self.queue)
+        self.addCleanup(self.channel.exchange_delete, self.queue + ".paused")
+        until_printed("paused")
+
+    def test_looking_creates_nothing_and_changes_no_task(self):
+        self.assertIn("does not exist", self.taskwire("status", self.queue, expect=78)[1])
+        found = json.loads(self.taskwire("status", "--json", self.queue, expect=78)[0])
+        self.assertEqual((found["state"], found["ready"]), ("missing", None))
+        self.assertFalse(self.exists(self.queue) or self.exists(self.queue + ".roll-call"))
+        self.produce("task")
+        self.until_status(ready=1, running=0, waiting=0, failed=0, workers=0)
+        self.assertFalse(self.take()[0].redelivered)
+
+    def test_fifty_workers_answer_and_a_suspended_one_is_reported(self):
+        self.produce()
+        workers = [self.start(self.queue, "true") for _ in range(50)]
+        self.until_status(workers=50, running=0)
+        workers[0].send_signal(signal.SIGSTOP)
+        found = self.status("--within", "2s")
+        self.assertEqual((len(found["workers"]), found["silent_workers"], found["running"]), (49, 1, None))
+
+    def test_an_idle_worker_sends_nothing(self):
+        def sent_sizes():
+            sockets = subprocess.check_output(["ss", "-tinpOH"], text=True).splitlines()
+            return sorted(re.search(r"bytes_sent:\d+", each)[0] for each in sockets if f"pid={worker.pid}," in each)
+
+        self.produce()
+        worker = self.start("--heartbeat", "0", self.queue, "true")
+        self.until_status(workers=1)
+        until(lambda: len(sent_sizes()) == 1, "the end of the second connection")
+        before = sent_sizes()
+        time.sleep(6)  # longer than any of the worker's timers
+        self.assertEqual(sent_sizes(), before)
+
+    def test_a_worker_with_must_exist_declares_nothing(self):
+        self.produce("task")
+        self.start("--must-exist", self.queue, "cat").stdout.read(4)
+        self.until_status(workers=0, other_consumers=1)
+        self.assertFalse(self.exists(self.queue + ".roll-call"))
+
+    def test_top_prints_plain_lines_into_a_pipe(self):
+        self.produce("a", "b")
+        lines = self.taskwire("top", "-n", "2", "-d", "50ms", self.queue)[0].splitlines()
+        self.assertEqual(len(lines), 2)
+        self.assertRegex(lines[1], rf"^[\d:]+ {self.queue}: active; ready 2, running 0, .* out 0")
+
+
+@needs_terminal
+class Top(AdminCase, OwnBrokerCase):
+    def tmux(self, *arguments):
+        return subprocess.check_output(["tmux", "-u", "-f", "/dev/null", "-S", f"{self.folder.name}/tmux", *arguments],
+                                       text=True, encoding="utf-8")
+
+    def until_shown(self, pattern):
+        until(lambda: re.search(pattern, self.tmux("capture-pane", "-p")), f"'{pattern}' on the screen")
+
+    def until_restored(self):
+        until(lambda: self.tmux("display", "-p", "#{alternate_on} #{cursor_flag}") == "0 1\n", "the normal screen")
+        self.tmux("send-keys", "clear; stty -a | grep -o ' icanon .* echo '", "Enter")
+        self.until_shown(r"(?m)^ icanon .* echo")
+
+    def test_it_adapts_survives_a_restart_and_restores_the_terminal(self):
+        gate = self.gate()
+        self.produce("a", "b", "c")
+        self.start(self.queue, "--shell", gate.shell())
+        self.tmux("new-session", "-d", "-x", "80", "-y", "24", "sh -i")
+        self.addCleanup(self.tmux, "kill-server")
+        command = shlex.join(self.program("top", "-d", "200ms", self.queue))
+        self.tmux("send-keys", command, "Enter")
+        self.until_shown(rf"(?s){self.queue} +2 +1 .*█.*RUNNING TASK")
+        self.assertIn("\x1b[36m", self.tmux("capture-pane", "-p", "-e"))
+        self.tmux("resize-window", "-x", "200", "-y", "50")
+        self.until_shown(r"(?m)^.{101}\S+: finished")
+        self.tmux("send-keys", "C-z")
+        self.until_restored()
+        self.tmux("send-keys", "fg", "Enter")
+        self.until_shown("RUNNING TASK")
+        self.node.do("stop")
+        self.until_shown("trying again")
+        self.node.do("resume")
+        self.until_shown(r"(?s)active.*RUNNING TASK")
+        self.tmux("send-keys", "q")
+        self.until_restored()
+        self.tmux("send-keys", "NO_COLOR=1 " + command, "Enter")
+        self.until_shown("RUNNING TASK")
+        self.assertNotIn("\x1b", self.tmux("capture-pane", "-p", "-e"))
+        self.tmux("send-keys", "C-c")
+        self.until_restored()
+        self.tmux("send-keys", "ulimit -c 0; " + command, "Enter")
+        self.until_shown("RUNNING TASK")
+        self.tmux("send-keys", "C-\\")
+        self.until_restored()
+        gate.let_go(5)
+
+
+if __name__ == "__main__":
+    worker_support.main()

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""What commands do to taskwire-worker: they leave processes behind, stop, want a terminal, become
+another user, or cannot be executed.
+
+Usage: child_processes_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
+"""
+import os
+import pty
+import re
+import signal
+import subprocess
+import sys
+import unittest
+
+import worker_support
+from terminal import needs_terminal, shown_on
+from worker_support import Gate, WorkerCase, children_of, until
+
+
+def status_of(pid):
+    """The state of a process and its parent's id; None if there is no such process."""
+    try:
+        with open(f"/proc/{pid}/stat", encoding="ascii") as file:
+            state, parent = file.read().rpartition(")")[2].split()[:2]
+            return state, int(parent)
+    except FileNotFoundError:
+        return None
+
+
+def has_ended(pid):
+    return (status_of(pid) or "Z")[0] == "Z"
+
+
+class Processes(WorkerCase):
+    def test_orphans_are_collected(self):
+        gate = Gate(self.folder.name)
+        self.given(b"")
+        process = self.start(self.queue, "--shell",
+                             f"( {gate.shell()} ) >/dev/null 2>&1 & echo $!")
+        orphan = int(process.stdout.readline())
+        until(lambda: status_of(orphan) == ("S", process.pid), "the orphan's new parent")
+        gate.let_go()
+        until(lambda: status_of(orphan) is None, "the orphan's end")
+
+    def test_a_killed_worker_leaves_no_process_and_no_file(self):
+        self.given(b"")
+        environment = {**os.environ, "TMPDIR": self.folder.name}
+        process = self.start(self.queue, "sh", "-c",
+                             "sleep 60 & echo $!; timeout 60 sleep 60 & echo $!; wait", "{file}",
+                             env=environment)
+        pids = [int(process.stdout.readline()) for _ in range(2)]
+        self.assertEqual(len(os.listdir(self.folder.name)), 1)
+        with open(f"/proc/{children_of(process)[0]}/cmdline", encoding="ascii") as file:
+            self.assertNotIn("taskwire-worker", file.read())  # or `pkill -f` would kill it, too
+        process.send_signal(signal.SIGKILL)
+        until(lambda: all(map(has_ended, pids)), "the end of what the command has started")
+        until(lambda: not os.listdir(self.folder.name), "the end of its file")
+
+    def test_a_process_that_keeps_the_output_is_told_once(self):
+        self.given(b"1", b"2")
+        _, err = self.work("--exit-when-empty", self.queue, "--shell", "sleep 3 &")
+        self.assertEqual(err.count("a command left a background process that keeps"), 1, err)
+
+    def test_a_stopped_command_is_told(self):
+        self.given(b"")
+        process = self.start("--once", self.queue, "--shell", "kill -STOP $$; echo on")
+        line = process.stderr.readline().decode()
+        os.kill(int(re.search(r"kill -CONT (\d+)", line)[1]), signal.SIGCONT)
+        out, _ = self.finish(process, expect=0)
+        self.assertEqual(out, b"on\n")
+
+    @needs_terminal
+    def test_a_command_that_asks_on_the_terminal_fails_at_once(self):
+        self.given(b"")
+        command = self.command("--progress", "none", "--once", "--retry", "none", self.queue, "--shell",
+                               "read answer </dev/tty")
+        pid, terminal = pty.fork()
+        if pid == 0:
+            os.execv(command[0], command)
+        shown = shown_on(terminal)
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), 1)
+        self.assertIn(b"/dev/tty: No such device or address", shown)
+
+
+@unittest.skipIf(os.getuid() != 0, "only root can become another user")
+class AnotherUser(WorkerCase):
+    def command(self, *arguments, url=None):
+        """Without the right to send signals to everybody."""
+        return ["setpriv", "--bounding-set=-kill", "--inh-caps=-kill",
+                *super().command(*arguments, url=url)]
+
+    def test_a_command_that_cannot_be_terminated_is_told(self):
+        self.given(b"")
+        _, err = self.work("--once", "--retry", "none", "--timeout", "2s", self.queue, "setpriv",
+                           "--reuid=65534", "--clear-groups", "sleep", "3", expect=1)
+        self.assertIn("its command is running as another user, and cannot be terminated", err)
+        self.assertIn("failed: timeout after 2s;", err)
+
+
+class Files(WorkerCase):
+    def test_a_file_with_the_body_outlasts_stdin_but_not_the_task(self):
+        self.given(b"body ")
+        process = self.start(self.queue, "sh", "-c",
+                             'echo other | cat "$1"; echo "$1" | xargs cat; cat "$1" & wait; '
+                             'cat >/dev/null; cat "$1"; echo "$1"', "sh", "{file}")
+        *bodies, path = process.stdout.readline().decode().split()
+        self.assertEqual(bodies, ["body"] * 4)
+        until(lambda: not os.path.exists(path), "the end of the file")
+
+    def test_a_missing_interpreter_is_named(self):
+        script = os.path.join(self.folder.name, "script")
+        with open(script, "w", encoding="ascii") as file:
+            file.write("#!/bin/sh\r\ntrue\r\n")
+        os.chmod(script, 0o755)
+        self.given(b"")
+        _, err = self.work(self.queue, script, expect=78)
+        self.assertIn(r"cannot execute: its interpreter '/bin/sh\r': No such file", err)
+
+
+if __name__ == "__main__":
+    producer, worker, broker_sh, directory = sys.argv[1:5]
+    url = subprocess.run([broker_sh, "url", directory], check=True, stdout=subprocess.PIPE,
+                         text=True).stdout.strip()
+    worker_support.use(producer, worker, url)
+    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)

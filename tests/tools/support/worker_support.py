@@ -1,0 +1,232 @@
+"""What the tests of taskwire-worker share."""
+import os
+import pathlib
+import select
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+import uuid
+
+import pika
+
+import signals
+
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "chaos"))
+from chaos_support import Broker  # noqa: E402
+
+PRODUCER, WORKER, URL, BROKER_SH = "", "", "", ""  # set by use()
+BROKER_DIR = ""  # set by main()
+PATIENCE_S = 60
+
+
+def use(producer, worker, url, broker_sh=""):
+    global PRODUCER, WORKER, URL, BROKER_SH
+    signals.heed()
+    PRODUCER, WORKER, URL, BROKER_SH = producer, worker, url, broker_sh
+
+
+def main():
+    """Runs a file's tests; its arguments are PRODUCER WORKER BROKER_SH BROKER_DIR."""
+    global BROKER_DIR
+    producer, worker, broker_sh, BROKER_DIR = sys.argv[1:5]
+    use(producer, worker, subprocess.check_output([broker_sh, "url", BROKER_DIR], text=True).strip(), broker_sh)
+    unittest.main(argv=[sys.argv[0], *sys.argv[5:]], verbosity=2)
+
+
+def until(condition, what, patience_s=PATIENCE_S):
+    """Waits for a condition that sends no event, such as a count in the broker."""
+    deadline = time.monotonic() + patience_s
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError(f"in vain waited for {what}")
+        time.sleep(0.02)
+
+
+def children_of(process):
+    with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as file:
+        return file.read().split()
+
+
+def until_childless(process):
+    """Awaits the end of a worker's commands. Its guard, the first child, stays."""
+    until(lambda: len(children_of(process)) == 1, "the end of the command")
+
+
+class Gate:
+    """Named pipes by which tasks report that they have begun, and wait until the test lets them go
+    on."""
+
+    def __init__(self, folder):
+        self.begun = os.path.join(folder, "begun-" + uuid.uuid4().hex)
+        self.release = os.path.join(folder, "release-" + uuid.uuid4().hex)
+        os.mkfifo(self.begun)
+        os.mkfifo(self.release)
+        self._begun = os.open(self.begun, os.O_RDWR)  # both ends, so that no open() blocks
+        self._release = os.open(self.release, os.O_RDWR)
+
+    def shell(self):
+        return f"echo >{self.begun}; read go <{self.release}"
+
+    def await_begun(self, count=1):
+        for _ in range(count):
+            if not select.select([self._begun], [], [], PATIENCE_S)[0]:
+                raise AssertionError("in vain waited for a task to begin")
+            os.read(self._begun, 1)
+
+    def let_go(self, count=1):
+        os.write(self._release, b"\n" * count)
+
+    def close(self):
+        os.close(self._begun)
+        os.close(self._release)
+
+
+def lose_patience(_number, _frame):
+    raise AssertionError("in vain waited for a word")
+
+
+class ProcessCase(unittest.TestCase):
+    """Runs workers, and ends them with the test."""
+    url = None  # None: the shared broker
+
+    def setUp(self):
+        signal.signal(signal.SIGALRM, lose_patience)
+        signal.alarm(3 * PATIENCE_S)  # a worker may never write the line that a test waits for
+        self.addCleanup(signal.alarm, 0)
+        self.folder = tempfile.TemporaryDirectory()
+        self.addCleanup(self.folder.cleanup)
+        self.broker = self.url or URL
+
+    def command(self, *arguments, url=None):
+        return [WORKER, "--url", url or self.broker, *arguments]
+
+    def work(self, *arguments, expect=0, url=None, env=None):
+        """Runs a worker to its end; returns its stdout and stderr."""
+        done = subprocess.run(self.command(*arguments, url=url), stdin=subprocess.DEVNULL,
+                              capture_output=True, timeout=PATIENCE_S, env=env)
+        err = done.stderr.decode()
+        self.assertEqual(done.returncode, expect, err)
+        return done.stdout, err
+
+    def start(self, *arguments, **options):
+        options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE,
+                   "stderr": subprocess.PIPE, **options}
+        process = subprocess.Popen(self.command(*arguments), **options)
+        self.addCleanup(self.end, process)
+        return process
+
+    def end(self, process):
+        if process.poll() is None:
+            process.send_signal(signal.SIGKILL)
+            process.communicate()
+
+    def hear(self, process, what):
+        """Reads the worker's messages up to the one with `what`, and returns that."""
+        said = []
+        for line in process.stderr:
+            said.append(line.decode())
+            if what in said[-1]:
+                return said[-1]
+        raise AssertionError(f"'{what}' is not in:\n{''.join(said)}")
+
+    def finish(self, process, expect):
+        """Awaits the end of a worker; returns its stdout and stderr."""
+        out, err = process.communicate(timeout=PATIENCE_S)
+        self.assertEqual(process.returncode, expect, err)
+        return out, err.decode() if err is not None else ""
+
+
+class WorkerCase(ProcessCase):
+    """With a queue of its own on a real broker."""
+    rungs_ms = ()  # the times of the rungs that a test may have created
+
+    def setUp(self):
+        super().setUp()
+        self.connection = pika.BlockingConnection(pika.URLParameters(self.broker))
+        self.channel = self.connection.channel()
+        version = self.connection._impl.server_properties["version"]  # pika has no public name
+        self.version = tuple(int(each) for each in version.split(".")[:2])
+        self.queue = "work-" + uuid.uuid4().hex[:12]
+        self.failed = self.queue + ".failed"
+        self.addCleanup(self.drop_queues)
+
+    def drop_queues(self):
+        if self.rungs_ms:
+            connection = pika.BlockingConnection(pika.URLParameters(URL))
+            for each in self.rungs_ms:
+                connection.channel().queue_delete(self.rung(each))
+                connection.channel().queue_delete(self.high_rung(each))
+            connection.close()
+        try:
+            for name in (self.queue, self.failed):
+                self.channel.queue_delete(name)
+            self.connection.close()
+        except pika.exceptions.AMQPError:
+            pass  # a test has killed this broker
+
+    def rung(self, time_ms):
+        return f"{self.queue}.retry.{time_ms}"
+
+    def high_rung(self, time_ms):
+        return f"{self.queue}.retry.high.{time_ms}"
+
+    def rung_arguments(self, time_ms):
+        return {"x-queue-type": "quorum", "x-message-ttl": time_ms, "x-dead-letter-exchange": "",
+                "x-dead-letter-routing-key": self.queue,
+                "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish"}
+
+    def exists(self, queue):
+        channel = self.connection.channel()
+        try:
+            channel.queue_declare(queue, passive=True)
+            channel.close()
+            return True
+        except pika.exceptions.ChannelClosedByBroker:
+            return False
+
+    def broker_log(self, folder=None):
+        """All that the broker has logged so far. It writes later, but in order, so this awaits a line of its own."""
+        marker, log = uuid.uuid4().hex, pathlib.Path(folder or BROKER_DIR, "node.log")
+        self.exists(marker)
+        until(lambda: marker in log.read_text(errors="replace"), "the broker's log")
+        return log.read_text(errors="replace")
+
+    def declare(self):
+        self.channel.queue_declare(self.queue, durable=True)
+        self.channel.confirm_delivery()
+
+    def publish(self, *bodies, **properties):
+        for body in bodies:
+            self.channel.basic_publish("", self.queue, body, pika.BasicProperties(**properties))
+
+    def given(self, *bodies, **properties):
+        self.declare()
+        self.publish(*bodies, **properties)
+
+    def count(self, queue=None):
+        """Ready messages: those that no consumer holds."""
+        return self.channel.queue_declare(queue or self.queue, passive=True).method.message_count
+
+    def until_count(self, count, queue=None):
+        until(lambda: self.count(queue) == count, f"{count} messages in {queue or self.queue}")
+
+    def take(self, queue=None):
+        method, properties, body = self.channel.basic_get(queue or self.queue, auto_ack=True)
+        self.assertIsNotNone(method, "the queue is empty")
+        return method, properties, body
+
+
+class OwnBrokerCase(WorkerCase):
+    """Each class has a broker of its own, which it may treat as it likes."""
+    conf = erl = ""
+
+    @classmethod
+    def setUpClass(cls):
+        home = tempfile.TemporaryDirectory()
+        cls.addClassCleanup(home.cleanup)
+        cls.node = Broker(BROKER_SH, os.path.join(home.name, "broker"), conf=cls.conf, erl=cls.erl)
+        cls.addClassCleanup(cls.node.do, "stop")  # also if the rest of this fails
+        cls.url = cls.node.url
