@@ -2,33 +2,37 @@
 # their durations only from an earlier run in the same folder; so the long ones are listed here. A
 # name stands for each test that ends with it, on every RabbitMQ version.
 set(tests_over_a_minute fuzz package-static package-debian released.headers tidy-recent
-    package-consumer.fetched simulation-fixed bench-modes_and_report producer-broker_faults
-    broker-classic_queue_node_down worker-health_and_metrics worker-consumer_timeout
-    worker-reconnect worker-option_combinations worker-retries worker-scheduling_edge_cases
-    worker-unresponsive_broker delete-queue_and_leftovers worker-stop_with_broken_output
-    broker.client broker.fault away rolling worker-background_services chaos.children chaos.cluster
-    chaos.schedules chaos.shared_limits everyday chaos.cluster_calls chaos.cluster_limits
-    everyday-cluster everyday-cluster-short broker.hosted producer-results_in_node_outage
-    stats-roll_call_on_lost_node loop.examples testing.faults)
+    package-consumer.fetched simulation-fixed broker.client broker.fault broker.hosted away rolling
+    chaos.children chaos.cluster chaos.schedules chaos.shared_limits chaos.cluster_calls
+    chaos.cluster_limits everyday everyday-cluster everyday-cluster-short loop.examples
+    testing.faults
+    bench-modes_and_report broker-classic_queue_node_down delete-queue_and_leftovers
+    producer-broker_faults producer-results_in_node_outage stats-roll_call_on_lost_node
+    wait-until_done worker-background_services worker-consumer_timeout worker-health_and_metrics
+    worker-option_combinations worker-reconnect worker-retries worker-scheduling_edge_cases
+    worker-stop_with_broken_output worker-unresponsive_broker)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
-    tools.process worker-shared_limits blocking.slow-exit producer-publishing worker-running_tasks
-    worker-delays_and_priorities failed-list_retry_remove broker-hosted_policies
-    commands-result_faults status-counts_and_workers worker-stay_open worker-queues_rate_and_batches
-    commands-beside_live_workers manual.recipes schedule-recurring_tasks management-queue_listing
-    producer-lost_results topology-policy_audit management-http_client chaos.schedule_deploys
-    broker-server_settings broker-password_rotation cancel-queued_and_running v5.peers v5.management
-    testing.in-process broker.recovery)
+    blocking.slow-exit tools.process manual.recipes chaos.schedule_deploys v5.peers v5.management
+    testing.in-process broker.recovery
+    broker-hosted_policies broker-password_rotation broker-server_settings cancel-queued_and_running
+    commands-beside_live_workers commands-result_faults failed-list_retry_remove
+    management-http_client management-queue_listing pause_resume-workers_and_outages
+    peek-side_effects producer-lost_results producer-publishing purge-ready_waiting_failed
+    schedule-recurring_tasks status-counts_and_workers top-screen_and_pipe topology-policy_audit
+    worker-delays_and_priorities worker-queues_rate_and_batches worker-running_tasks
+    worker-shared_limits worker-stay_open)
 
 # These mostly wait for timers, so more of them fit beside each other.
-set(waiting_tests broker-password_rotation stats-roll_call_on_lost_node
-    producer-results_in_node_outage lib.client lib.consumer lib.loss lib.refusal blocking.scripted
-    tools.process worker-shared_limits blocking.slow-exit producer-broker_faults
-    broker-classic_queue_node_down worker-delays_and_priorities worker-signals_and_exit
-    worker-health_and_metrics worker-consumer_timeout producer-lost_results worker-reconnect
-    worker-option_combinations worker-retries worker-scheduling_edge_cases
-    worker-unresponsive_broker worker-stay_open delete-queue_and_leftovers
-    worker-stop_with_broken_output worker-queues_rate_and_batches worker-background_services
-    schedule-recurring_tasks broker.fault away)
+set(waiting_tests lib.client lib.consumer lib.loss lib.refusal blocking.scripted blocking.slow-exit
+    tools.process broker.fault away
+    broker-classic_queue_node_down broker-password_rotation delete-queue_and_leftovers
+    pause_resume-workers_and_outages producer-broker_faults producer-lost_results
+    producer-results_in_node_outage purge-ready_waiting_failed schedule-recurring_tasks
+    stats-roll_call_on_lost_node wait-until_done worker-background_services worker-consumer_timeout
+    worker-delays_and_priorities worker-health_and_metrics worker-option_combinations
+    worker-queues_rate_and_batches worker-reconnect worker-retries worker-scheduling_edge_cases
+    worker-shared_limits worker-signals_and_exit worker-stay_open worker-stop_with_broken_output
+    worker-unresponsive_broker)
 
 function(taskwire_name_matches result name list)
     list(JOIN ${list} "|" endings)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""taskwire move; and peek, when the broker refuses its copy of a task.
+"""taskwire move keeps the properties of a task, and loses none to a missing, full or limited target.
 
 Usage: between_queues_test.py PRODUCER WORKER BROKER_SH BROKER_DIR
 """
@@ -128,27 +128,6 @@ class Move(AdminCase):
         self.given(b"task")
         self.assertIn("returned", self.taskwire("move", "--to-url", target.url, self.queue, "q", expect=75)[1])
         self.until_count(1)
-
-
-class Peek(AdminCase):
-    def test_a_task_whose_copy_is_nacked_stays(self):
-        """A requeue takes the queue over its length limit, so the queue is still full while peek holds a task."""
-        self.channel.queue_declare(self.queue, durable=True,
-                                   arguments={"x-max-length": 1, "x-overflow": "reject-publish"})
-        self.channel.confirm_delivery()
-        consumer = self.connection.channel()
-        consumer.basic_qos(prefetch_count=1)
-        consumer.basic_consume(self.queue, lambda *_: None)
-        self.publish(b"held")
-        self.until_count(0)
-        self.publish(b"a")
-        first = self.channel.basic_get(self.queue)[0]
-        self.publish(b"b")
-        self.channel.basic_nack(first.delivery_tag)
-        self.until_count(2)
-        self.taskwire("peek", "--copy", "-n", "1", self.queue)
-        self.until_count(2)
-        self.assertEqual(sorted(self.bodies()), ["a", "b"])
 
 
 if __name__ == "__main__":
