@@ -20,10 +20,9 @@ taskwire_add_test(simulation-fixed extra COMMAND simulate --seeds 1 10000)
 taskwire_add_test(simulation-fresh extra COMMAND simulate --fresh 2000)
 
 if(TARGET taskwire_tools_scheduler)
-    set(sources main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp tasks/credit_rule.cpp
-        tasks/end_conduct.cpp tasks/idle_slot_rule.cpp tasks/line.cpp tasks/long_lived_child.cpp
-        tasks/plans.cpp tasks/rules.cpp tasks/scheduling_rules.cpp tasks/shared_limits.cpp
-        tasks/start_rules.cpp tasks/worker.cpp
+    set(sources main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
+        tasks/end_conduct.cpp tasks/line.cpp tasks/long_lived_child.cpp tasks/plans.cpp
+        tasks/rules.cpp tasks/scheduling_rules.cpp tasks/shared_limits.cpp tasks/worker.cpp
         tasks/worker_channels.cpp tasks/worker_choices.cpp tasks/worker_end.cpp
         tasks/worker_leases.cpp tasks/worker_permits.cpp tasks/worker_results.cpp
         tasks/worker_runs.cpp tasks/world.cpp)

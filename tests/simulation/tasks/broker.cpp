@@ -182,16 +182,10 @@ std::ptrdiff_t broker::first_of(std::size_t number) const {
     return std::ranges::find(ready, number, queue_of) - ready.begin();
 }
 
-time_point broker::ready_since(std::size_t number, std::size_t count) const {
-    time_point since = {};
-    for (const message& each : queues_.at(tasks).ready) {
-        if (book_.plan(each.task).queue != number)
-            continue;
-        since = std::max(since, each.ready_at);
-        if (--count == 0)
-            return since;
-    }
-    return never;
+time_point broker::ready_since(std::size_t number) const {
+    const auto& ready = queues_.at(tasks).ready;
+    const auto first = ready.begin() + first_of(number);
+    return first == ready.end() ? never : first->ready_at;
 }
 
 tools::queue_counts broker::count(std::size_t number) const {

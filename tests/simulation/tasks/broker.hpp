@@ -137,8 +137,8 @@ class broker {
     time_point alarm_end() const { return alarm_end_; }
     bool has_alarm() const { return time_.now() < alarm_end_; }
 
-    /// Since when that queue of tasks has had `count` tasks ready; `never` if it has fewer.
-    time_point ready_since(std::size_t number, std::size_t count = 1) const;
+    /// Since when the first task of that queue has been ready; `never` if the queue is empty.
+    time_point ready_since(std::size_t number) const;
     /// In a queue of tasks, or in a rung.
     bool has_waiting_tasks() const;
     bool is_idle() const;

@@ -64,12 +64,9 @@ class conduct {
 
     bool is_draining() const { return is_draining_; }
     bool has_left_work() const { return has_left_work_; }
-    /// 0 if the breaker is off.
-    std::uint64_t failure_count(std::size_t queue) const {
-        return options_.breaker_threshold > 0 ? queues_[queue].failure_count : 0;
-    }
     bool is_breaker_open(std::size_t queue) const {
-        return failure_count(queue) > 0 && failure_count(queue) >= options_.breaker_threshold;
+        return options_.breaker_threshold > 0 &&
+               queues_[queue].failure_count >= options_.breaker_threshold;
     }
     bool is_any_breaker_open() const;
 

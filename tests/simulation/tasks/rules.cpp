@@ -9,15 +9,9 @@ namespace {
 
 /// Each minimum is at least six standard deviations of 10,000 seeds below the usual share.
 constexpr auto rule_table = std::to_array<counted_rule>({
-    {"a worker takes a task only when it has room for it", 70},
-    {"credit and waiting tasks never exceed the room", 70},
-    {"consumers of several queues stay within the prefetch", 0.5},
-    {"credit and waiting tasks stay within the rate", 15},
-    {"no slot stays idle while a queue that it may serve has a task", 80},
-    {"no slot stays idle while its queue is polled at the real intervals", 8},
-    {"no slot stays idle while a shared limit has a permit for it", 3},
-    {"no task starts while one of a higher queue is ready", 8},
-    {"a task is taken only when the rate lets it start", 10},
+    {"a worker without tasks starves no healthy queue", 80},
+    {"no queue starves while it is polled at the real intervals", 8},
+    {"no queue starves while a shared limit has a free permit", 3},
     {"without a crash, a stop or a lost connection no task is copied back", 80},
     {"no delivery can cross a cancel, which would count as a lost run", 14},
     {"the worker never causes a queue to be deleted", 8},

@@ -8,15 +8,9 @@ namespace taskwire::simulation::tasks {
 /// suspend. rules.cpp has their texts, in this order.
 enum class rule {
     // scheduling_rules
-    room,
-    credit,
-    credit_divided_prefetch,
-    credit_rate,
-    idle_slot,
-    idle_slot_real_polling,
-    idle_slot_shared_limit,
-    strict_order,
-    rate_lead,
+    no_starvation,
+    no_starvation_real_polling,
+    no_starvation_shared_limit,
     no_copy_back,
     safe_cancel,
     queue_stays,

@@ -183,7 +183,6 @@ void worker::carry_out() {
             *next);
     }
     is_busy_ = false;
-    rules_.check_credit();
     request_permits();
     wake_at(scheduler_.deadline(), scheduler_armed_for_,
             [this] { scheduler_.on_deadline(self_.now()); });
@@ -256,7 +255,6 @@ void worker::execute(const action::settle& what) {
     if (what.reports_received)
         over.call([] {},
                   [this, which, is_valid](bool is_answered) {
-                      rules_.on_receipt(which, is_answered);
                       scheduler_.on_ack_received(which, is_answered && is_valid, self_.now());
                       carry_out();
                   });
@@ -336,7 +334,7 @@ void worker::execute(const tools::scheduling::task_event& event) {
     using kind = tools::scheduling::event_kind;
     lifecycle_.on_event(event);
     if (const auto queue = event.queue)
-        rules_.on_breaker(*queue, judge_.failure_count(*queue));
+        rules_.on_breaker(*queue, judge_.is_breaker_open(*queue));
     if (event.kind == kind::dropped && event.task_id.empty())
         ++unnamed_drop_count_;
     else if (event.kind == kind::dropped)

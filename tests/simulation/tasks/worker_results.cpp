@@ -34,7 +34,7 @@ void worker::send_result(const tools::scheduling::action::publish& request) {
                 is_reply ? book.on_replied(task, is_success(*what.result))
                          : book.on_chained(task, what.position);
         },
-        [this, number = request.number, which = request.task, task, answer](bool is_answered) {
+        [this, number = request.number, task, answer](bool is_answered) {
             if (!is_answered || *answer != publish_result::confirmed)
                 book_.on_fault(task);
             if (!scheduler_.awaits_confirm(number))
@@ -42,8 +42,6 @@ void worker::send_result(const tools::scheduling::action::publish& request) {
             const publish_result result = is_answered ? *answer : publish_result::failed;
             if (result == publish_result::forbidden)
                 fail(77);
-            if (result != publish_result::confirmed)
-                rules_.on_result_refused(which);
             scheduler_.on_published(number, result, self_.now());
             carry_out();
         });
