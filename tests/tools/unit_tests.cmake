@@ -66,10 +66,10 @@ taskwire_add_folder_test(commands/worker
     scheduler/retry_policy_test.cpp)
 taskwire_add_folder_test(commands/worker/scheduler
     access_test.cpp breaker_test.cpp cancellation_test.cpp child_supervisor_test.cpp
-    consumer_set_test.cpp crash_evidence_test.cpp idle_watch_test.cpp lease_course_test.cpp
-    lease_state_test.cpp lifecycle_test.cpp lost_deliveries_test.cpp outbox_test.cpp pause_test.cpp
-    poller_test.cpp prefetch_test.cpp recognition_test.cpp results_test.cpp scheduler_test.cpp
-    task_history_test.cpp)
+    consumer_set_test.cpp crash_evidence_test.cpp idle_slots_test.cpp idle_watch_test.cpp
+    lease_course_test.cpp lease_state_test.cpp lifecycle_test.cpp lost_deliveries_test.cpp
+    outbox_test.cpp pause_test.cpp poller_test.cpp prefetch_test.cpp recognition_test.cpp
+    results_test.cpp room_test.cpp scheduler_test.cpp strict_order_test.cpp task_history_test.cpp)
 target_sources(tools_scheduler_test PRIVATE ../simulation/shared_limits_test.cpp)
 if(NOT TASKWIRE_SANITIZE) # sanitizers bring symbols of their own
     taskwire_add_test(tools.scheduler-boundary fast
