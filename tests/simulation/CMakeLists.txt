@@ -23,9 +23,9 @@ if(TARGET taskwire_tools_scheduler)
     set(sources main.cpp tasks/book.cpp tasks/broker.cpp tasks/conduct.cpp
         tasks/end_conduct.cpp tasks/line.cpp tasks/long_lived_child.cpp tasks/plans.cpp
         tasks/rules.cpp tasks/scheduling_rules.cpp tasks/shared_limits.cpp tasks/worker.cpp
-        tasks/worker_channels.cpp tasks/worker_choices.cpp tasks/worker_end.cpp
-        tasks/worker_leases.cpp tasks/worker_permits.cpp tasks/worker_results.cpp
-        tasks/worker_runs.cpp tasks/world.cpp)
+        tasks/worker_cancellation.cpp tasks/worker_channels.cpp tasks/worker_choices.cpp
+        tasks/worker_end.cpp tasks/worker_leases.cpp tasks/worker_permits.cpp
+        tasks/worker_results.cpp tasks/worker_runs.cpp tasks/world.cpp)
     add_executable(simulate_tasks ${sources})
     target_include_directories(simulate_tasks PRIVATE ${PROJECT_SOURCE_DIR}/tests
         ${PROJECT_SOURCE_DIR}/proto)

@@ -110,6 +110,11 @@ void task_book::on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t
     check(attempt <= known.next_from.size() + 1, "no attempt is left out");
 }
 
+void task_book::on_cancel_accepted(std::uint32_t task) {
+    tell(task, "is cancelled");
+    of(task).is_cancelled = true;
+}
+
 void task_book::judge(bool are_crashes_exact, const tools::scheduling::retry_policy& rules) const {
     for (const auto& each : entries_) {
         check(each.is_over, "no task is lost");
@@ -120,14 +125,20 @@ void task_book::judge(bool are_crashes_exact, const tools::scheduling::retry_pol
         const bool may_miss_run = each.plan.is_deadly && each.has_foreign_crash;
         if (each.has_met_fault && (!are_crashes_exact || may_be_doubled || may_miss_run))
             continue;
+        check(each.has_met_fault || each.lost_runs == 0, "no run is lost without a fault");
+        check(each.reply_count <= 1, "a task replies once");
+        if (each.is_cancelled) { // also with --failed-queue drop or stop
+            all_.coverage.check(rule::cancelled_task_is_kept, each.has_failed && each.copies == 1);
+            check(each.plan.is_deadly || each.begun == each.next_from.size(),
+                  "a cancelled task has run only for the attempts that failed before");
+            continue;
+        }
         const bool fails =
             each.plan.is_deadly ||
             each.plan.failure_count >= (each.plan.exit_status == 65 ? 1 : *rules.attempt_limit());
-        check(each.has_met_fault || each.lost_runs == 0, "no run is lost without a fault");
         check(each.has_failed == fails, "only tasks that fail to the end are kept as failed");
         const auto attempts =
             each.plan.is_deadly ? rules.lost_run_count_max : each.next_from.size();
-        check(each.reply_count <= 1, "a task replies once");
         all_.coverage.check(rule::runs_once, each.begun == attempts + (each.has_failed ? 0 : 1));
         const bool is_kept =
             each.has_failed && rules.at_end == tools::scheduling::failure_action::keep;

@@ -69,6 +69,11 @@ class task_book {
     /// It is in the failed queue.
     void on_kept(std::uint32_t task, std::uint64_t attempt, std::uint64_t lost_runs);
 
+    /// A worker has told the operator that it cancels the task.
+    void on_cancel_accepted(std::uint32_t task);
+    /// That worker hands the task back instead, so it counts as any other task again.
+    void on_cancel_abandoned(std::uint32_t task) { of(task).is_cancelled = false; }
+
     // its results, when the broker has them
     void on_chained(std::uint32_t task, std::size_t position) { of(task).chained.insert(position); }
     void on_replied(std::uint32_t task, bool has_succeeded);
@@ -90,6 +95,7 @@ class task_book {
         bool has_foreign_crash = false;
         bool is_robbed = false;
         bool is_deleted = false;
+        bool is_cancelled = false;
         bool is_over = false;
         bool has_failed = false; ///< for good
     };

@@ -46,7 +46,8 @@ void conduct::on_run_ended(std::size_t slot, const tools::scheduling::run_result
             continue;
         known.slot.reset();
         known.has_stumbled = how.status == run_status::start_again && !known.is_in_batch;
-        has_left_work_ |= known.is_terminated && is_stopped_ && !known.is_deleted;
+        has_left_work_ |=
+            known.is_terminated && is_stopped_ && !known.is_deleted && !known.is_cancelled;
         if (known.is_terminated)
             continue;
         is_end_asked_ = is_end_asked_ || asks_for_end;
@@ -86,11 +87,40 @@ void conduct::on_deleted(std::size_t queue) {
     }
 }
 
-/// True if the worker is out of time, or the task of this delivery will run elsewhere.
+void conduct::on_cancel_request(number task, bool is_accepted) {
+    delivered& known = hand_.at(task);
+    const bool is_running = known.slot && !known.is_terminated;
+    const bool is_prefetched = !known.is_counted && !known.has_published;
+    check(is_accepted || known.is_cancelled || (!is_running && !is_prefetched),
+          "a task that runs or is prefetched can be cancelled");
+    known.is_cancelled |= is_accepted;
+    if (is_accepted && is_running)
+        coverage_.count(rule::cancel_terminates);
+    if (is_accepted && !is_running)
+        coverage_.count(rule::cancel_prevents_start);
+}
+
+/// A cancelled task goes back to its queue only if the worker is out of time, or if a fault keeps
+/// the task out of the failed queue.
+void conduct::judge_cancelled(const delivered& known,
+                              const tools::scheduling::outgoing& sent) const {
+    if (sent.to == destination::work_queue) {
+        return check(end_.may_give_up() || book_.has_met_fault(known.what.task),
+                     "a cancelled task is not handed back");
+    }
+    const bool is_copy =
+        sent.to == destination::failed_queue && sent.failure && sent.failure->error == "cancelled";
+    const bool is_reply = sent.to == destination::reply_queue && sent.result->error == "cancelled";
+    check(is_copy || is_reply,
+          "the failed queue and the producer get the error of a cancelled task");
+}
+
+/// True if the worker is out of time, or the task of this delivery is cancelled or will run
+/// elsewhere.
 bool conduct::may_terminate(const delivered& running) const {
     const std::uint32_t task = running.what.task;
     const bool is_unwanted = options_.kills_on_loss || !book_.plan(task).has_id;
-    return end_.may_give_up() || (is_unwanted && !running.is_open) ||
+    return end_.may_give_up() || running.is_cancelled || (is_unwanted && !running.is_open) ||
            std::ranges::any_of(hand_, [task](const auto& each) {
                return each.second.what.task == task && each.second.has_timed_out;
            });
@@ -142,6 +172,8 @@ void conduct::see_begin(number task_number, const action::run& what) {
     const auto limit = options_.retries.lost_run_count_max;
     const bool is_new = !std::exchange(known.is_counted, true);
     check(!is_stopped_, "no task begins after a stop");
+    if (known.is_cancelled)
+        coverage_.check(rule::cancel_prevents_start, false);
     check(!is_new || !queues_[known.from.queue].is_paused, "no task of a paused queue begins");
     check(!is_new || known.is_open, "no task begins that the broker has taken back");
     check(!is_new || ++task_count_ <= options_.task_count_max.value_or(UINT64_MAX),
@@ -196,13 +228,17 @@ void conduct::see(const action::publish& request) {
     const tools::scheduling::outgoing& what = request.message;
     delivered& known = hand_.at(request.task);
     known.has_copy = known.has_copy && !what.result; // without its reply it must run again
+    known.has_published = true;
     const message& task = known.what;
+    if (what.to == destination::work_queue)
+        check(what.ran_for || !task.is_redelivered, "a task that may have run says so");
+    if (known.is_cancelled)
+        return judge_cancelled(known, what);
+    check(!what.failure || what.failure->error != "cancelled", "only selected tasks are cancelled");
     if (what.failure && !known.is_counted)
         used_at_ = time_.now();
     check(!what.failure || !known.is_in_batch, "a batch costs no task an attempt");
     const task_plan& plan = book_.plan(task.task);
-    if (what.to == destination::work_queue)
-        check(what.ran_for || !task.is_redelivered, "a task that may have run says so");
     if (!what.failure || what.lost_runs >= options_.retries.lost_run_count_max)
         return;
     if (what.failure->error.starts_with("unfit")) {
@@ -233,6 +269,8 @@ void conduct::see(const tools::scheduling::task_event& event) {
         if (book_.plan(task).wants_reply || book_.plan(task).chained_count > 0)
             done_.erase(task); // its results are not confirmed, so it has to run again
     }
+    if (event.error == "cancelled") // the breaker ignores it
+        return;
     const bool is_retried = event.kind == kind::retried;
     const bool counts =
         options_.counts_every_failure
@@ -253,6 +291,9 @@ void conduct::on_quiet(bool takes_tasks) const {
     for (const auto& [which, each] : hand_)
         check(!each.slot || each.is_terminated || !end_.must_give_up(),
               "a worker that is out of time terminates its commands");
+    for (const auto& [which, each] : hand_)
+        if (each.is_cancelled && each.slot)
+            coverage_.check(rule::cancel_terminates, each.is_terminated);
     check(is_draining_ || !is_end_asked_, "a command can ask for the end");
     const auto pause = queues_[0].failure_count == options_.breaker_threshold ? 1s : 10s;
     // A task that is kept for its crashes uses the rate, too, though nothing runs.

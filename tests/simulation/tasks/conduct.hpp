@@ -43,6 +43,8 @@ class conduct {
         if (std::exchange(queues_[queue].is_paused, is_paused))
             queues_[queue].resumed_at = time_.now();
     }
+    /// `is_accepted`: the worker tells the operator that it cancels the task.
+    void on_cancel_request(number task, bool is_accepted);
     void on_stop() { is_stopped_ = true; }
 
     // actions
@@ -63,6 +65,7 @@ class conduct {
     void on_exit() const;
 
     bool is_draining() const { return is_draining_; }
+    bool is_cancelled(number task) const { return hand_.at(task).is_cancelled; }
     bool has_left_work() const { return has_left_work_; }
     bool is_breaker_open(std::size_t queue) const {
         return options_.breaker_threshold > 0 &&
@@ -88,6 +91,8 @@ class conduct {
         bool is_deleted = false;              ///< its queue
         bool must_end = false;
         bool is_terminated = false;
+        bool is_cancelled = false; ///< by an operator
+        bool has_published = false;
         bool has_copy = false;
         bool lacks_retry_queue = false;
     };
@@ -103,6 +108,7 @@ class conduct {
     };
 
     void see_begin(number task_number, const tools::scheduling::action::run& what);
+    void judge_cancelled(const delivered& known, const tools::scheduling::outgoing& sent) const;
     void judge_rate(std::size_t count);
     void expect_recognition(delivered& added, bool is_probed);
     bool may_terminate(const delivered& running) const;

@@ -25,9 +25,12 @@ constexpr auto rule_table = std::to_array<counted_rule>({
     {"a worker knows a task that it has done lately", 0.7},
     {"a worker knows a task that it runs", 0.7},
     {"a command runs on while its task can be known again", 5},
+    {"the command of a cancelled task is terminated at once", 3},
+    {"a cancelled task does not start", 5},
     {"the broker keeps a task until it is over", 80},
     {"the broker keeps a task that has left its slot until it has its results", 0.15},
     {"each attempt begins once", 80},
+    {"a cancelled task ends in the failed queue, once", 6},
     {"no lease leaves a queue behind", 10},
 });
 static_assert(rule_table.size() == static_cast<std::size_t>(tasks::rule::lease_is_deleted) + 1);

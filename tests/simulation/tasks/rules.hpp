@@ -26,10 +26,13 @@ enum class rule {
     knows_done_task,
     knows_running_task,
     runs_on,
+    cancel_terminates,
+    cancel_prevents_start,
     // task_book
     task_is_kept,
     kept_without_slot,
     runs_once,
+    cancelled_task_is_kept,
     lease_is_deleted,
 };
 

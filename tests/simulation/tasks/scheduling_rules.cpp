@@ -52,7 +52,7 @@ scheduling_rules::scheduling_rules(surroundings& all, const task_book& book, con
 // --- inputs
 
 void scheduling_rules::on_delivery(number delivery, const origin& from, const message& content,
-                                   bool is_probed) {
+                                   bool is_probed, bool is_cancelled) {
     check_starvation(from.queue, content.ready_at);
     queue_state& queue = queues_[from.queue];
     queue.is_empty = false;
@@ -64,7 +64,7 @@ void scheduling_rules::on_delivery(number delivery, const origin& from, const me
                     .is_suspect = is_suspect(book_.lost_runs(content.task))};
     if (!from.consumer) {
         added.is_from_search = !is_probed && std::exchange(queue.is_searching, false);
-        if (!added.is_redelivered && !content.is_marked && !added.is_delayed)
+        if (!added.is_redelivered && !content.is_marked && !added.is_delayed && !is_cancelled)
             queue.search_misses_left = saturating_sub(queue.search_misses_left, 1);
     }
     held_.emplace(delivery, added);

@@ -29,7 +29,7 @@ class scheduling_rules {
 
     // inputs
     void on_delivery(number delivery, const tools::scheduling::origin& from, const message& content,
-                     bool is_probed);
+                     bool is_probed, bool is_cancelled);
     void on_poll_answered(std::size_t queue, std::uint32_t ready);
     void on_fetch_answered(const tools::scheduling::action::fetch& request);
     void on_postponed(number delivery) { held_.at(delivery).leave(); }

@@ -129,6 +129,7 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
     const bool has_waited_for_worker = self_.now() == self_.awake_since();
     if (has_waited_for_worker || is_lost_ || !input_.is_intact() || !output_.is_intact())
         book_.on_fault(what.task);
+    const bool is_cancelled = is_selected_for_cancel(what.task);
     tools::scheduling::task_facts facts{
         .id = options_.has_command ? std::to_string(what.task) : "",
         .identity = {.id = book_.plan(what.task).has_id ? std::to_string(what.task) : "",
@@ -143,7 +144,8 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
         .lease = what.lease,
         .fits_batch = book_.plan(what.task).fits_batch,
         .wants_reply = book_.plan(what.task).wants_reply,
-        .extends_timeout = extends_timeout(by)};
+        .extends_timeout = extends_timeout(by),
+        .is_cancelled = is_cancelled};
     if (what.not_before) {
         const auto by_clock =
             std::chrono::ceil<milliseconds>(*what.not_before - self_.now() - options_.clock_error);
@@ -161,7 +163,11 @@ void worker::on_delivery(const task_channel& by, const delivery& next) {
     }
     const bool is_probed = by.over == &output_;
     judge_.on_delivery(task, by.from, what, is_probed);
-    rules_.on_delivery(task, by.from, what, is_probed);
+    rules_.on_delivery(task, by.from, what, is_probed, is_cancelled);
+    if (is_cancelled) {
+        judge_.on_cancel_request(task, true);
+        book_.on_cancel_accepted(what.task);
+    }
     taken_.emplace(task, taken_task{what, by, next.number});
     carry_out();
 }
@@ -288,7 +294,9 @@ void worker::execute(const action::publish& request) {
         copy.expiration = *what.retry_in;
     if (what.retry_in)
         ++copy.attempt;
-    if (what.failure && !is_crash)
+    if (what.to == destination::work_queue && judge_.is_cancelled(request.task))
+        book_.on_cancel_abandoned(copy.task);
+    if (what.failure && !is_crash && !judge_.is_cancelled(request.task))
         book_.on_failed(copy.task, attempt, copy.expiration);
     const bool has_way = options_.may_publish && (options_.has_retry_queues || !what.retry_in);
     const auto is_routed = std::make_shared<bool>(false);

@@ -71,6 +71,8 @@ class worker {
     void stop(unsigned signal_count);
     /// A roll call announces that a queue has been paused or resumed.
     void announce_pause(std::size_t queue, bool is_paused);
+    /// A request of `taskwire cancel` for these tasks is on its way to the worker.
+    void request_cancel(const std::set<std::uint32_t>& selection);
     /// Whoever read its stdout has gone.
     void lose_output();
     line& any_line(dice& roll) {
@@ -156,6 +158,10 @@ class worker {
     std::shared_ptr<const tools::scheduling::run_output> output_of(task_number task) const;
     void send_result(const tools::scheduling::action::publish& request);
 
+    // worker_cancellation.cpp
+    bool is_selected_for_cancel(std::uint32_t task) const;
+    void cancel_held_tasks();
+
     // worker_leases.cpp
     void execute(const tools::scheduling::action::lease& what);
     void execute(const tools::scheduling::action::delete_lease& what);
@@ -203,6 +209,8 @@ class worker {
     std::deque<std::optional<std::size_t>> unwritten_; ///< the slots of bodies, unless terminated
     tools::scheduling::reader_state reader_;
     std::optional<time_point> idle_since_;
+    std::set<std::uint32_t> cancel_selection_;
+    time_point selection_expires_at_;
     std::uint64_t last_number_ = 0;
     std::size_t request_count_ = 0; ///< polls and fetches in flight
     /// Without a command, events name no task. Its acknowledgement shows which one was dropped.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -83,7 +84,7 @@ class task_world {
                                      draw_traits()};
         tasks::shared_limits::settings limits;
         if (std::ranges::count(unvaried_seeds, seed, &regression::seed) == 0)
-            vary(dice{~seed}, site.traits, limits);
+            vary(seed, site.traits, limits);
         for (const auto& each : site.traits)
             all_.tell("a queue", describe_traits(each));
         host_ = std::make_unique<tasks::broker>(all_.time, *book_, site);
@@ -163,8 +164,9 @@ class task_world {
     }
 
     /// These choices have their own generator, so they leave the other ones of a seed as they are.
-    void vary(dice roll, std::vector<tools::queue_traits>& traits,
+    void vary(std::uint64_t seed, std::vector<tools::queue_traits>& traits,
               tasks::shared_limits::settings& limits) {
+        dice roll{~seed};
         auto& scheduling = options_.scheduling;
         const bool is_quorum =
             roll.chance(80) && std::ranges::none_of(traits, &tools::queue_traits::is_auto_delete);
@@ -186,6 +188,28 @@ class task_world {
             const std::size_t queue = roll.below(traits.size());
             plan(roll.between(duration{0}, duration{2s}),
                  [this, queue] { lose_leader(queue, 50s); });
+        }
+        if (roll.chance(20) &&
+            std::ranges::count(seeds_without_cancel, seed, &regression::seed) == 0)
+            draw_cancel(roll);
+    }
+
+    /// `taskwire cancel` repeats its request for a while. Here it leaves the queues alone, so only
+    /// the tasks that a worker holds or receives meanwhile are cancelled.
+    void draw_cancel(dice& roll) {
+        std::set<std::uint32_t> selection;
+        for (std::uint32_t task = 0; task < book_->size(); ++task)
+            if (roll.chance(50))
+                selection.insert(task);
+        duration pause = roll.between(duration{0}, duration{roll.chance(70) ? 6s : 100s});
+        for (auto request_count = roll.between(1, 5); request_count > 0; --request_count) {
+            plan(pause, [this, selection] {
+                all_.tell("somebody", "cancels tasks");
+                for (const auto& each : workers_)
+                    if (each)
+                        each->request_cancel(selection);
+            });
+            pause += roll.between(duration{10ms}, duration{2s});
         }
     }
 
