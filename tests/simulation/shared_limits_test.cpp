@@ -115,22 +115,25 @@ class world {
         return std::ranges::count(workers_, 0U, &model_worker::start_count) == 0;
     }
     std::ptrdiff_t most_starts_in(duration window) const {
-        std::ptrdiff_t most = 0;
+        std::ptrdiff_t maximum = 0;
         for (auto first = starts_.begin(); first != starts_.end(); ++first)
-            most = std::max(most, std::lower_bound(first, starts_.end(), *first + window) - first);
-        return most;
+            maximum =
+                std::max(maximum, std::lower_bound(first, starts_.end(), *first + window) - first);
+        return maximum;
     }
 
   private:
-    duration draw(duration most) { return most * static_cast<int>(1 + random_() % 100) / 100; }
+    duration draw(duration maximum) {
+        return maximum * static_cast<int>(1 + random_() % 100) / 100;
+    }
     duration latency() { return round_trip_ / 2 + draw(2ms); }
 
-    void after(duration pause, model_worker& of, std::function<void()> event) {
-        events_.emplace(now_ + pause, [this, &of, event = std::move(event)] {
-            if (of.is_dead)
+    void after(duration pause, model_worker& worker, std::function<void()> event) {
+        events_.emplace(now_ + pause, [this, &worker, event = std::move(event)] {
+            if (worker.is_dead)
                 return;
             event();
-            drive(of);
+            drive(worker);
         });
     }
 
@@ -138,117 +141,117 @@ class world {
         add_worker({.slot_count = 4, .prefetch = 4, .shared_limits = limits}, {});
     }
 
-    void disconnect(model_worker& which, duration time) {
-        ++which.epoch;
-        which.cut_off_until = now_ + time;
-        std::ranges::fill(which.held, subscriptions{});
-        for (permit_pool& each : which.tasks.permit_pools())
+    void disconnect(model_worker& worker, duration time) {
+        ++worker.epoch;
+        worker.cut_off_until = now_ + time;
+        std::ranges::fill(worker.held, subscriptions{});
+        for (permit_pool& each : worker.tasks.permit_pools())
             each.on_failure(now_);
-        after({}, which, [this, &which] { which.tasks.on_deadline(now_); });
+        after({}, worker, [this, &worker] { worker.tasks.on_deadline(now_); });
     }
 
-    void drive(model_worker& which) {
-        while (const auto next = which.tasks.next_action())
-            execute(which, *next);
-        time_point due = which.tasks.deadline();
-        for (permit_pool& pool : which.tasks.permit_pools()) {
+    void drive(model_worker& worker) {
+        while (const auto next = worker.tasks.next_action())
+            execute(worker, *next);
+        time_point due = worker.tasks.deadline();
+        for (permit_pool& pool : worker.tasks.permit_pools()) {
             if (const auto request = pool.next_request(now_))
-                send(which, pool, *request);
+                send(worker, pool, *request);
             due = std::min(due, pool.request_at());
-            record_start(which, pool);
+            record_start(worker, pool);
         }
-        if (due >= which.wakes_at)
+        if (due >= worker.wakes_at)
             return;
-        which.wakes_at = due;
-        after(std::max<duration>(due - now_, 1us), which, [this, &which, due] {
-            if (which.wakes_at != due)
+        worker.wakes_at = due;
+        after(std::max<duration>(due - now_, 1us), worker, [this, &worker, due] {
+            if (worker.wakes_at != due)
                 return;
-            which.wakes_at = never;
-            which.tasks.on_deadline(now_);
+            worker.wakes_at = never;
+            worker.tasks.on_deadline(now_);
         });
     }
 
-    void record_start(model_worker& by, permit_pool& pool) {
+    void record_start(model_worker& worker, permit_pool& pool) {
         const time_point until = pool.unrecorded_until(now_);
-        if (until == never || std::exchange(by.is_recording, true))
+        if (until == never || std::exchange(worker.is_recording, true))
             return;
-        after(latency(), by, [this, &by, &pool, until] {
+        after(latency(), worker, [this, &worker, &pool, until] {
             records_.push_back(until);
-            after(latency(), by, [this, &by, &pool, until] {
-                by.is_recording = false;
+            after(latency(), worker, [this, &worker, &pool, until] {
+                worker.is_recording = false;
                 pool.on_recorded(until);
-                by.tasks.on_deadline(now_);
+                worker.tasks.on_deadline(now_);
             });
         });
     }
 
-    void execute(model_worker& by, const any_action& next) {
+    void execute(model_worker& worker, const any_action& next) {
         constexpr std::uint32_t ready = 100;
         if (std::holds_alternative<action::subscribe>(next))
             FAIL("a consumer would bring tasks without a permit");
         if (const auto* poll = std::get_if<action::poll>(&next)) {
             ++request_count_;
-            after(latency(), by, [this, &by, queue = poll->queue] {
-                by.tasks.on_polled(queue, queue_counts{ready}, now_);
+            after(latency(), worker, [this, &worker, queue = poll->queue] {
+                worker.tasks.on_polled(queue, queue_counts{ready}, now_);
             });
         } else if (const auto* fetch = std::get_if<action::fetch>(&next)) {
-            for (const permit_pool& each : by.tasks.permit_pools())
+            for (const permit_pool& each : worker.tasks.permit_pools())
                 REQUIRE((has_lost_claims_ ||
-                         each.room(now_) * by.tasks.options().batch_size >= fetch->count));
-            after(latency(), by, [this, &by, request = *fetch] {
+                         each.room(now_) * worker.tasks.options().batch_size >= fetch->count));
+            after(latency(), worker, [this, &worker, request = *fetch] {
                 for (std::size_t count = 0; count < request.count; ++count)
-                    by.tasks.on_delivery({request.queue},
-                                         {.identity = {.id = "task", .queue = request.queue}},
-                                         now_);
-                by.tasks.on_fetched(request, std::uint32_t{ready}, now_);
+                    worker.tasks.on_delivery({request.queue},
+                                             {.identity = {.id = "task", .queue = request.queue}},
+                                             now_);
+                worker.tasks.on_fetched(request, std::uint32_t{ready}, now_);
             });
         } else if (const auto* copy = std::get_if<action::publish>(&next)) {
             ++handed_back_count_;
-            after(latency(), by, [this, &by, number = copy->number] {
-                by.tasks.on_published(number, publish_result::confirmed, now_);
+            after(latency(), worker, [this, &worker, number = copy->number] {
+                worker.tasks.on_published(number, publish_result::confirmed, now_);
             });
         } else if (const auto* run = std::get_if<action::run>(&next)) {
-            const duration wait = std::max(by.loaded_at, now_) - now_;
-            const std::size_t queue = by.tasks.held_tasks().at(run->task).queue();
+            const duration wait = std::max(worker.loaded_at, now_) - now_;
+            const std::size_t queue = worker.tasks.held_tasks().at(run->task).queue();
             second_queue_count_ += queue;
-            after(wait, by, [this, &by, slot = run->slot] {
+            after(wait, worker, [this, &worker, slot = run->slot] {
                 starts_.push_back(now_);
-                by.tasks.on_run_started(slot, now_);
+                worker.tasks.on_run_started(slot, now_);
             });
-            ++by.start_count;
-            ++by.running;
+            ++worker.start_count;
+            ++worker.running;
             greatest_overlap_ = std::max(greatest_overlap_, ++running_);
-            after(wait + (queue == 0 ? run_time_ : 0s), by, [this, &by, slot = run->slot] {
-                --by.running;
+            after(wait + (queue == 0 ? run_time_ : 0s), worker, [this, &worker, slot = run->slot] {
+                --worker.running;
                 --running_;
-                by.tasks.on_runs_ended({&slot, 1}, {.status = run_status::done}, now_);
+                worker.tasks.on_runs_ended({&slot, 1}, {.status = run_status::done}, now_);
             });
         }
     }
 
-    void send(model_worker& from, permit_pool& pool, permit_request request) {
+    void send(model_worker& worker, permit_pool& pool, permit_request request) {
         ++request_count_;
-        after(latency(), from, [this, &from, &pool, request, epoch = from.epoch] {
+        after(latency(), worker, [this, &worker, &pool, request, epoch = worker.epoch] {
             const std::size_t limit = pool.limit().is_rate() ? 1 : 0;
-            if (epoch != from.epoch)
+            if (epoch != worker.epoch)
                 return;
-            if (now_ < from.cut_off_until)
+            if (now_ < worker.cut_off_until)
                 return pool.on_failure(now_);
-            const std::uint64_t number = answer(from.held[limit], limit, request);
-            after(latency(), from, [this, &from, &pool, epoch, number] {
-                if (epoch == from.epoch)
+            const std::uint64_t number = answer(worker.held[limit], limit, request);
+            after(latency(), worker, [this, &worker, &pool, epoch, number] {
+                if (epoch == worker.epoch)
                     pool.on_answer(number, now_);
-                from.tasks.on_deadline(now_);
+                worker.tasks.on_deadline(now_);
             });
         });
     }
 
-    std::uint64_t answer(subscriptions& own, std::size_t limit, permit_request request) {
+    std::uint64_t answer(subscriptions& held, std::size_t limit, permit_request request) {
         using enum permit_request::kind;
         if (request.type == restore || request.type == hold)
-            own.permits = request.count;
+            held.permits = request.count;
         if (request.type == count_line)
-            own.places_in_line = request.count;
+            held.places_in_line = request.count;
         std::uint64_t sum = request.type == count ? dead_[limit] : 0;
         for (const model_worker& each : workers_)
             sum += request.type == count_line ? each.held[limit].places_in_line

@@ -21,7 +21,7 @@ class long_lived_child {
     };
 
     /// `crash_percent`: of its starts, but never so many in a row that the worker gives up.
-    long_lived_child(dice& roll, process& self, unsigned crash_percent, handlers report);
+    long_lived_child(dice& roll, process& self, unsigned crash_percent, handlers callbacks);
 
     void start_run();
     void abort_run();
@@ -31,24 +31,24 @@ class long_lived_child {
     void drain();
 
   private:
-    void carry_out();
+    void execute_actions();
     void execute(tools::scheduling::child_action::spawn);
     void execute(tools::scheduling::child_action::send_request);
     void execute(tools::scheduling::child_action::check_request);
     void execute(tools::scheduling::child_action::check_deadlock);
     void execute(tools::scheduling::child_action::close_input);
     void execute(tools::scheduling::child_action::terminate);
-    void execute(const tools::scheduling::child_action::end_run& what);
-    void execute(const tools::scheduling::child_action::fail_start& what);
+    void execute(const tools::scheduling::child_action::end_run& request);
+    void execute(const tools::scheduling::child_action::fail_start& request);
     /// Unless this child has exited by then.
-    void soon(duration at_most, const std::function<void()>& what);
+    void after_random_delay(duration delay_max, const std::function<void()>& event);
     void read();
     void exit();
 
     dice& roll_;
     process& self_;
     unsigned crash_percent_;
-    handlers report_;
+    handlers callbacks_;
     tools::scheduling::child_supervisor supervisor_;
     tools::scheduling::run_result result_;
     time_point armed_for_ = never;

@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 
 std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
-                                  bool in_peace, bool must_live, bool may_end,
+                                  bool has_no_faults, bool workers_must_survive, bool may_end,
                                   std::size_t queue_count) {
     const bool has_backlog = roll.chance(5); // enough for a bulk fetch
     std::vector<task_plan> plans(has_backlog ? roll.between(20, 60) : roll.between(1, 8));
@@ -18,7 +18,8 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
     // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
     // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
     // a task early forgets its lost runs.
-    const bool has_deadly = roll.chance(20) && !(in_peace && has_long) && !must_live;
+    const bool has_deadly =
+        roll.chance(20) && !(has_no_faults && has_long) && !workers_must_survive;
     for (auto& each : plans) {
         each.is_deadly = has_deadly && roll.chance(20);
         const bool is_long = has_long && roll.chance(40);
@@ -26,7 +27,7 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
         each.failure_count = roll.chance(has_backlog ? 95 : 50) ? 0 : roll.between(1, 5);
         each.exit_status = roll.chance(80) ? 1 : roll.chance(50) ? 65 : 75;
         each.asks_for_end = may_end && roll.chance(3);
-        each.has_id = must_live || roll.chance(85);
+        each.has_id = workers_must_survive || roll.chance(85);
         each.queue = roll.below(queue_count);
         each.fits_batch = roll.chance(90);
         each.published_at =
@@ -54,12 +55,12 @@ void add_short_backlog(std::vector<task_plan>& plans, dice& roll, time_point beg
             {.work = roll.between(duration{1ms}, duration{80ms}), .published_at = begin});
 }
 
-void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace) {
+void add_results(std::vector<task_plan>& plans, dice& roll, bool has_no_faults) {
     for (auto& each : plans) {
         each.chained_count =
             roll.chance(1) ? 300 : roll.below(4); // 300 exceeds the outbox's window
         each.wants_reply = roll.chance(70);
-        each.is_reply_refused = !in_peace && each.wants_reply && roll.chance(10);
+        each.is_reply_refused = !has_no_faults && each.wants_reply && roll.chance(10);
     }
 }
 

@@ -9,7 +9,7 @@ namespace taskwire::simulation::tasks {
 
 /// The tasks of one seed.
 std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
-                                  bool in_peace, bool must_live, bool may_end,
+                                  bool has_no_faults, bool workers_must_survive, bool may_end,
                                   std::size_t queue_count);
 
 /// True if all attempts of all tasks take little time, with their delays.
@@ -20,7 +20,7 @@ void add_short_backlog(std::vector<task_plan>& plans, dice& roll, time_point beg
                        std::size_t count);
 
 /// For workers with --reply and --then.
-void add_results(std::vector<task_plan>& plans, dice& roll, bool in_peace);
+void add_results(std::vector<task_plan>& plans, dice& roll, bool has_no_faults);
 
 /// For a worker without a command: a body never fails, and is not known again.
 std::vector<task_plan> as_bodies(std::vector<task_plan> plans);

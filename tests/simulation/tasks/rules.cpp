@@ -42,13 +42,13 @@ coverage tasks::rule_coverage::result() const {
     return {rule_table, judged_};
 }
 
-void tasks::rule_coverage::check(rule which, bool is_kept) {
-    count(which);
-    simulation::check(is_kept, rule_table[static_cast<std::size_t>(which)].text);
+void tasks::rule_coverage::check(rule judged_rule, bool is_kept) {
+    count(judged_rule);
+    simulation::check(is_kept, rule_table[static_cast<std::size_t>(judged_rule)].text);
 }
 
-void tasks::rule_coverage::count(rule which) {
-    judged_.set(static_cast<std::size_t>(which));
+void tasks::rule_coverage::count(rule judged_rule) {
+    judged_.set(static_cast<std::size_t>(judged_rule));
 }
 
 } // namespace taskwire::simulation

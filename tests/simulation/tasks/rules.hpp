@@ -41,9 +41,9 @@ enum class rule {
 class rule_coverage {
   public:
     /// Judges the rule. *Errors*: throws `failure` unless it `is_kept`.
-    void check(rule which, bool is_kept);
+    void check(rule judged_rule, bool is_kept);
     /// For a rule that forbids an action: the worker is in a state in which it would be reported.
-    void count(rule which);
+    void count(rule judged_rule);
 
     coverage result() const;
 

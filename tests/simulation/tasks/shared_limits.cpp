@@ -11,13 +11,13 @@ std::uint64_t shared_limits::answer(broker::session session, bool is_rate,
     using enum tools::scheduling::permit_request::kind;
     forget_closed_connections();
     const std::size_t limit = is_rate ? 1 : 0;
-    holder& own = holders_[session];
+    holder& requester = holders_[session];
     if (request.type == restore || request.type == hold) {
-        own.permits.at(limit) = request.count;
-        own.changed_at = all_.time.now();
+        requester.permits.at(limit) = request.count;
+        requester.changed_at = all_.time.now();
     }
     if (request.type == count_line)
-        own.places_in_line.at(limit) = request.count;
+        requester.places_in_line.at(limit) = request.count;
     std::uint64_t sum = 0;
     for (const auto& [number, each] : holders_)
         sum += (request.type == count_line ? each.places_in_line : each.permits).at(limit);

@@ -144,14 +144,15 @@ class worker {
     void reopen_later(std::size_t queue);
 
     // worker_runs.cpp
-    void execute(const tools::scheduling::action::run& what);
-    void execute(const tools::scheduling::action::terminate& what);
-    void execute(const tools::scheduling::action::drain& what);
+    void execute(const tools::scheduling::action::run& request);
+    void execute(const tools::scheduling::action::terminate& request);
+    void execute(const tools::scheduling::action::drain& notice);
     void open_children();
     void begin_run(std::size_t slot);
-    void end_command(std::size_t slot, const tools::scheduling::run_result& how);
+    void end_command(std::size_t slot, const tools::scheduling::run_result& result);
     void on_command_end(std::size_t slot, std::uint64_t run);
-    void end_run(std::size_t slot, const tools::scheduling::run_result& how, bool has_begun = true);
+    void end_run(std::size_t slot, const tools::scheduling::run_result& result,
+                 bool has_begun = true);
     void on_written();
 
     // worker_results.cpp

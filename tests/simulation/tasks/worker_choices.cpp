@@ -8,8 +8,8 @@ namespace taskwire::simulation::tasks {
 using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 
-void draw_scheduling(worker_options& own, dice& roll) {
-    auto& scheduling = own.scheduling;
+void draw_scheduling(worker_options& options, dice& roll) {
+    auto& scheduling = options.scheduling;
     scheduling.weights.resize(roll.chance(65) ? 1 : roll.between(2, 3));
     for (auto& each : scheduling.weights)
         each = static_cast<std::uint32_t>(roll.between(1, 4));
@@ -26,9 +26,9 @@ void draw_scheduling(worker_options& own, dice& roll) {
         scheduling.polling = {.idle = 8s, .busy = 30s, .probe = 20s, .federation = 2min};
 }
 
-void leave_out_command(worker_options& own, bool has_large_buffer) {
-    auto& scheduling = own.scheduling;
-    own.has_command = scheduling.isolates_suspects = false;
+void leave_out_command(worker_options& options, bool has_large_buffer) {
+    auto& scheduling = options.scheduling;
+    options.has_command = scheduling.isolates_suspects = false;
     scheduling.long_runs = tools::scheduling::long_run_policy::ignore;
     scheduling.consumer_count = scheduling.batch_size = 1;
     scheduling.has_buffer_slots = true;
@@ -39,20 +39,20 @@ void leave_out_command(worker_options& own, bool has_large_buffer) {
     scheduling.prefetch = scheduling.slot_count;
 }
 
-void stay_open(worker_options& own, dice& roll) {
-    auto& scheduling = own.scheduling;
-    own.stays_open = true;
+void stay_open(worker_options& options, dice& roll) {
+    auto& scheduling = options.scheduling;
+    options.stays_open = true;
     scheduling.batch_size = 1;
     const bool prefetches = scheduling.rate.interval.count() == 0 && roll.chance(60);
     scheduling.prefetch = scheduling.slot_count * (prefetches ? roll.between(2, 8) : 1);
 }
 
-shared_limits::settings draw_shared_limits(worker_options& own, dice& roll) {
-    auto& scheduling = own.scheduling;
+shared_limits::settings draw_shared_limits(worker_options& options, dice& roll) {
+    auto& scheduling = options.scheduling;
     shared_limits::settings limits;
     if (scheduling.prefetches())
         return limits;
-    if (own.has_command && roll.chance(70)) {
+    if (options.has_command && roll.chance(70)) {
         limits.jobs = roll.between(1, 4);
         scheduling.shared_limits.push_back({limits.jobs});
     }
@@ -64,30 +64,30 @@ shared_limits::settings draw_shared_limits(worker_options& own, dice& roll) {
     return limits;
 }
 
-void draw_ends(worker_options& own, dice& roll, bool in_peace) {
+void draw_ends(worker_options& options, dice& roll, bool has_no_faults) {
     const auto up_to = [&roll](std::uint64_t ms) { return milliseconds{roll.between(1, ms)}; };
     if (roll.chance(15))
-        own.scheduling.task_count_max = roll.between(1, 4);
-    own.lifecycle.ends_when_empty = roll.chance(10);
+        options.scheduling.task_count_max = roll.between(1, 4);
+    options.lifecycle.ends_when_empty = roll.chance(10);
     if (roll.chance(10))
-        own.lifecycle.idle_time_max = up_to(20'000);
+        options.lifecycle.idle_time_max = up_to(20'000);
     if (roll.chance(10))
-        own.lifecycle.time_max = up_to(100'000);
+        options.lifecycle.time_max = up_to(100'000);
     if (roll.chance(30))
-        own.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
-    own.scheduling.has_drain_timeout = own.lifecycle.drain_time_max.has_value();
-    own.reader_may_stall = !in_peace || !own.may_lose_unread_bodies();
+        options.lifecycle.drain_time_max = up_to(roll.chance(50) ? 100 : 30'000);
+    options.scheduling.has_drain_timeout = options.lifecycle.drain_time_max.has_value();
+    options.reader_may_stall = !has_no_faults || !options.may_lose_unread_bodies();
 }
 
-void draw_wants(worker_options& own, dice& roll) {
-    own.has_command_file = !own.has_command || roll.chance(97);
-    own.has_retry_queues = roll.chance(95);
-    own.may_publish = roll.chance(95);
-    own.reconnects = roll.chance(90);
-    if (own.has_command && (!own.may_publish || roll.chance(10)))
-        own.scheduling.long_runs = tools::scheduling::long_run_policy::warn;
+void draw_restrictions(worker_options& options, dice& roll) {
+    options.has_command_file = !options.has_command || roll.chance(97);
+    options.has_retry_queues = roll.chance(95);
+    options.may_publish = roll.chance(95);
+    options.reconnects = roll.chance(90);
+    if (options.has_command && (!options.may_publish || roll.chance(10)))
+        options.scheduling.long_runs = tools::scheduling::long_run_policy::warn;
     if (roll.chance(5))
-        own.scheduling.retries.at_end = tools::scheduling::failure_action::stop;
+        options.scheduling.retries.at_end = tools::scheduling::failure_action::stop;
 }
 
 } // namespace taskwire::simulation::tasks

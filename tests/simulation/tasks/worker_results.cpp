@@ -15,14 +15,14 @@ std::shared_ptr<const tools::scheduling::run_output> worker::output_of(task_numb
 
 /// The next queue can be full, like the failed queue.
 void worker::send_result(const tools::scheduling::action::publish& request) {
-    const tools::scheduling::outgoing& what = request.message;
+    const tools::scheduling::outgoing& sent = request.message;
     const std::uint32_t task = taken_.at(request.task).what.task;
-    const bool is_reply = what.to == tools::scheduling::destination::reply_queue;
-    check(is_reply || is_success(*what.result), "a failed attempt publishes no task");
+    const bool is_reply = sent.to == tools::scheduling::destination::reply_queue;
+    check(is_reply || is_success(*sent.result), "a failed attempt publishes no task");
     const auto answer = std::make_shared<publish_result>(publish_result::forbidden);
     output_.block_until(host_.alarm_end());
     output_.call(
-        [&host = host_, &book = book_, may_publish = options_.may_publish, task, what, is_reply,
+        [&host = host_, &book = book_, may_publish = options_.may_publish, task, sent, is_reply,
          answer] {
             if (!may_publish)
                 return;
@@ -31,8 +31,8 @@ void worker::send_result(const tools::scheduling::action::publish& request) {
                                                               : publish_result::confirmed)
                           : (host.is_full() ? publish_result::failed : publish_result::confirmed);
             if (*answer == publish_result::confirmed)
-                is_reply ? book.on_replied(task, is_success(*what.result))
-                         : book.on_chained(task, what.position);
+                is_reply ? book.on_replied(task, is_success(*sent.result))
+                         : book.on_chained(task, sent.position);
         },
         [this, number = request.number, task, answer](bool is_answered) {
             if (!is_answered || *answer != publish_result::confirmed)

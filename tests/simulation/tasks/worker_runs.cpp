@@ -19,28 +19,28 @@ void worker::open_children() {
                                        std::bind_front(&worker::end_run, this, slot)});
 }
 
-void worker::execute(const action::drain& /*what*/) {
+void worker::execute(const action::drain& /*notice*/) {
     if (host_.has_alarm()) // it will not wait for the messages that are blocked
         note_fault();
     for (long_lived_child& each : children_)
         each.drain();
 }
 
-void worker::execute(const action::run& what) {
-    active_run& run = runs_[what.slot] = {++last_number_, what.batch, what.lost_runs};
-    run.tasks.insert(run.tasks.begin(), what.task);
+void worker::execute(const action::run& request) {
+    active_run& run = runs_[request.slot] = {++last_number_, request.batch, request.lost_runs};
+    run.tasks.insert(run.tasks.begin(), request.task);
     if (!options_.has_command_file)
-        return end_run(what.slot, {.status = run_status::stop_worker});
+        return end_run(request.slot, {.status = run_status::stop_worker});
     if (options_.stays_open) {
         end_judge_.on_task();
-        return children_[what.slot].start_run();
+        return children_[request.slot].start_run();
     }
     if (all_.roll.chance(options_.stumble_percent)) {
-        return end_run(what.slot, {.status = options_.has_command ? run_status::start_again
-                                                                  : run_status::not_now});
+        return end_run(request.slot, {.status = options_.has_command ? run_status::start_again
+                                                                     : run_status::not_now});
     }
     end_judge_.on_task();
-    begin_run(what.slot);
+    begin_run(request.slot);
 }
 
 void worker::begin_run(std::size_t slot) {
@@ -62,21 +62,21 @@ void worker::begin_run(std::size_t slot) {
                 [this] { on_written(); });
 }
 
-void worker::execute(const action::terminate& what) {
+void worker::execute(const action::terminate& request) {
     const tools::scheduling::run_result killed{.status = run_status::failed, .died_of_stop = true};
     if (!options_.has_command) { // the reader may still get the body
-        std::ranges::find(unwritten_, what.slot)->reset();
-        return end_run(what.slot, killed);
+        std::ranges::find(unwritten_, request.slot)->reset();
+        return end_run(request.slot, killed);
     }
     if (options_.stays_open) {
-        runs_.at(what.slot).number = ++last_number_;
-        return children_[what.slot].abort_run();
+        runs_.at(request.slot).number = ++last_number_;
+        return children_[request.slot].abort_run();
     }
     self_.after(all_.roll.between(duration{0}, duration{500ms}),
-                [=, this, number = runs_.at(what.slot).number = ++last_number_] {
-                    if (const auto found = runs_.find(what.slot);
+                [=, this, number = runs_.at(request.slot).number = ++last_number_] {
+                    if (const auto found = runs_.find(request.slot);
                         found != runs_.end() && found->second.number == number)
-                        end_run(what.slot, killed);
+                        end_run(request.slot, killed);
                 });
 }
 
@@ -87,11 +87,11 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
     reader_.pending += is_reader_stalled_ ? 1 : 0;
     const auto& members = found->second.tasks;
     for (const task_number each : members) {
-        const message& what = taken_.at(each).what;
-        const auto& plan = book_.plan(what.task);
+        const message& task = taken_.at(each).what;
+        const auto& plan = book_.plan(task.task);
         if (plan.is_deadly)
             return on_death_();
-        if (what.attempt <= plan.failure_count)
+        if (task.attempt <= plan.failure_count)
             return end_command(slot,
                                {.status = run_status::failed, .exit_status = plan.exit_status});
     }
@@ -109,22 +109,23 @@ void worker::on_command_end(std::size_t slot, std::uint64_t run) {
                        .output = output_of(members.front())});
 }
 
-void worker::end_command(std::size_t slot, const tools::scheduling::run_result& how) {
-    options_.stays_open ? children_[slot].finish(how) : end_run(slot, how);
+void worker::end_command(std::size_t slot, const tools::scheduling::run_result& result) {
+    options_.stays_open ? children_[slot].finish(result) : end_run(slot, result);
 }
 
-void worker::end_run(std::size_t slot, const tools::scheduling::run_result& how, bool has_begun) {
+void worker::end_run(std::size_t slot, const tools::scheduling::run_result& result,
+                     bool has_begun) {
     const std::vector<task_number> members = std::move(runs_.extract(slot).mapped().tasks);
     unread_runs_.erase(slot);
     end_judge_.on_task();
     const bool has_run =
-        how.status == run_status::failed || how.status == run_status::done_then_drain;
-    if ((how.died_of_stop && has_begun) || (members.size() > 1 && has_run))
+        result.status == run_status::failed || result.status == run_status::done_then_drain;
+    if ((result.died_of_stop && has_begun) || (members.size() > 1 && has_run))
         for (const task_number each : members)
             book_.on_stopped(taken_.at(each).what.task);
-    judge_.on_run_ended(slot, how);
-    rules_.on_run_ended(slot, how.status);
-    scheduler_.on_runs_ended({&slot, 1}, how, self_.now());
+    judge_.on_run_ended(slot, result);
+    rules_.on_run_ended(slot, result.status);
+    scheduler_.on_runs_ended({&slot, 1}, result, self_.now());
     carry_out();
 }
 

@@ -293,7 +293,7 @@ class task_world {
         if (may_end())
             draw_ends(own, roll, is_peace());
         if (may_end() && !is_peace())
-            draw_wants(own, roll);
+            draw_restrictions(own, roll);
         if (all_.log.printing())
             all_.tell(own.name, describe(own));
         workers_[number] =
