@@ -18,8 +18,8 @@ constexpr instant simulation_end = simulation_start + 6min;
 struct cluster_scenario {
     std::size_t catch_up = catch_up_max;
     bool has_crashes = false;
-    std::chrono::seconds wrong_clock{0}; // of one more scheduler
-    bool has_names = false;              // each start has a name for the entries, or not
+    std::chrono::seconds wrong_clock{0}; // unless 0, a further scheduler has this error
+    bool has_names = false;              // each process names a random part of the entries
 };
 
 class scheduler_cluster {
@@ -113,7 +113,7 @@ class scheduler_cluster {
         }
         if (strikes(60))
             interrupt(host);
-        else if (host.process->needs_turn(clock) && random_() % 4 != 0) // or it waits for its turn
+        else if (host.process->needs_turn(clock) && random_() % 4 != 0) // else another has the turn
             take_turn(host, clock);
     }
 

@@ -62,7 +62,7 @@ class world {
         return starts_.size() - before;
     }
 
-    /// Its handlers have loaded after `load_time`. Tasks of its second queue take no time.
+    /// The worker's handlers need `load_time` to load. Tasks of its second queue take no time.
     void add_worker(scheduler_options options, duration load_time) {
         options.seed = random_();
         model_worker& added = workers_.emplace_back(options);
@@ -72,7 +72,7 @@ class world {
         added.tasks.on_connected(false, now_);
         drive(added);
     }
-    /// It has only the first of the limits.
+    /// Adds a worker that has only the first of the limits.
     void add_worker_with_one_limit() { add_worker({limits_.front()}); }
     void replace_busy_worker() {
         model_worker& victim = *std::ranges::max_element(workers_, {}, &model_worker::running);
@@ -86,7 +86,8 @@ class world {
         for (model_worker& each : workers_)
             disconnect(each, 2s + draw(4s));
     }
-    /// It has the workers with running tasks, and their consumers stay counted.
+    /// Kills the node to which all busy workers are connected. The broker keeps counting their
+    /// consumers as permits.
     void kill_node() {
         for (model_worker& each : workers_) {
             if (each.running == 0)
@@ -264,12 +265,12 @@ class world {
     duration run_time_;
     duration round_trip_;
     std::mt19937 random_;
-    std::array<std::uint64_t, 2> dead_ = {}; // consumers, by limit
+    std::array<std::uint64_t, 2> dead_ = {}; // consumers on a dead node, by limit
     time_point now_{1h};
     std::multimap<time_point, std::function<void()>> events_;
     std::deque<model_worker> workers_;
     std::vector<time_point> starts_;
-    std::vector<time_point> records_; // when they expire
+    std::vector<time_point> records_; // when each record of a start expires
     std::size_t second_queue_count_ = 0;
     std::uint64_t running_ = 0;
     std::uint64_t greatest_overlap_ = 0;

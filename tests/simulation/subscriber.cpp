@@ -98,7 +98,7 @@ void subscriber::declare(const proto::encoded_method& method) {
 std::optional<proto::close_reason> subscriber::consume() {
     auto result = request(proto::encode_method(spec::basic::consume{.queue = queue_}));
     is_consuming_ = !result.refusal;
-    connections_.back().channel.reset(); // the consumer keeps it
+    connections_.back().channel.reset(); // the consumer keeps this channel
     return std::move(result.refusal);
 }
 

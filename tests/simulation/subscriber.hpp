@@ -11,8 +11,8 @@
 
 namespace taskwire::simulation {
 
-/// A client that consumes through a chain of exchanges, and restores it one request at a time. No
-/// time passes, so its owner decides what happens between any two requests.
+/// A client that consumes through a chain of exchanges, and restores that topology one request at a
+/// time. No time passes, so the caller decides what happens between any two requests.
 class subscriber {
   public:
     /// Declares the exchanges and the queue, binds each to the one before it, and consumes.
@@ -57,7 +57,7 @@ class subscriber {
     std::string routing_key_;
     std::string queue_;
     proto::topology record_;
-    std::deque<connection> connections_; ///< that the broker knows, oldest first
+    std::deque<connection> connections_; ///< those still open at the broker, oldest first
     unsigned connection_count_ = 0;
     bool is_consuming_ = false;
 };

@@ -20,12 +20,13 @@ class long_lived_child {
         std::function<void(const tools::scheduling::run_result&, bool was_read)> on_ended;
     };
 
-    /// `crash_percent`: of its starts, but never so many in a row that the worker gives up.
+    /// The child crashes at `crash_percent` of its starts, but never so often in a row that the
+    /// worker gives up.
     long_lived_child(dice& roll, process& self, unsigned crash_percent, handlers callbacks);
 
     void start_run();
     void abort_run();
-    /// The child answers, or for a failure it may die instead.
+    /// The child answers its request. If the result is a failure, the child may die instead.
     void finish(const tools::scheduling::run_result& result);
     void die(const tools::scheduling::run_result& result);
     void drain();
@@ -40,7 +41,7 @@ class long_lived_child {
     void execute(tools::scheduling::child_action::terminate);
     void execute(const tools::scheduling::child_action::end_run& request);
     void execute(const tools::scheduling::child_action::fail_start& request);
-    /// Unless this child has exited by then.
+    /// The event is dropped if the current child has exited by then.
     void after_random_delay(duration delay_max, const std::function<void()>& event);
     void read();
     void exit();
@@ -55,7 +56,7 @@ class long_lived_child {
     std::uint64_t exit_count_ = 0;
     unsigned crash_count_ = 0; ///< since a child has last read a request
     bool is_alive_ = false;
-    bool is_reading_ = false; ///< it has loaded, and is not about to exit
+    bool is_reading_ = false; ///< the child has loaded, and is not about to exit
     bool is_input_closed_ = false;
     bool has_run_ = false;
     bool has_request_ = false;

@@ -15,9 +15,10 @@ std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_dea
     std::vector<task_plan> plans(has_backlog ? roll.between(20, 60) : roll.between(1, 8));
     const bool has_long = roll.chance(50) && ack_deadline < 30min && !has_backlog;
     const bool has_delayed = roll.chance(40);
-    // In peace nothing happens twice, unless a worker dies before it has removed a lease. With a
-    // thief nothing is lost, unless it dies before it has replaced one. A worker whose clock calls
-    // a task early forgets its lost runs.
+    // Some seeds have no task that kills its worker, because the judge could not be exact. A worker
+    // that dies before it has removed a lease duplicates the task, and one that dies before it has
+    // replaced a deleted lease loses the task. A worker whose wrong clock postpones a task forgets
+    // that task's crashes.
     const bool has_deadly =
         roll.chance(20) && !(has_no_faults && has_long) && !workers_must_survive;
     for (auto& each : plans) {

@@ -7,7 +7,7 @@
 
 namespace taskwire::simulation::tasks {
 
-/// The tasks of one seed.
+/// Draws the tasks of one seed. A graceful stop does not count as a fault.
 std::vector<task_plan> draw_plans(dice& roll, time_point begin, duration ack_deadline,
                                   bool has_no_faults, bool workers_must_survive, bool may_end,
                                   std::size_t queue_count);
@@ -19,10 +19,11 @@ bool are_short(const std::vector<task_plan>& plans, const tools::retry_delays& r
 void add_short_backlog(std::vector<task_plan>& plans, dice& roll, time_point begin,
                        std::size_t count);
 
-/// For workers with --reply and --then.
+/// Gives the tasks replies and chained tasks, for workers with --reply and --then.
 void add_results(std::vector<task_plan>& plans, dice& roll, bool has_no_faults);
 
-/// For a worker without a command: a body never fails, and is not known again.
+/// Adapts the tasks to a worker without a command: they never fail, and have no id by which the
+/// worker could recognize a redelivery.
 std::vector<task_plan> as_bodies(std::vector<task_plan> plans);
 
 } // namespace taskwire::simulation::tasks

@@ -46,7 +46,7 @@ inline constexpr std::array regression_seeds{
     regression{8400483566, "the same, in a worker without a command"},
     regression{8400371727, "a stalled reader let the broker's timeout end a run"},
     regression{19931341973, "a dropped task counted as waiting until a cancel had ended"}};
-/// These were recorded without task_world::vary(), and keep their scenarios. Add new ones behind.
+/// These were recorded without task_world::vary(), and keep their scenarios. Append new seeds.
 inline constexpr auto unvaried_seeds = std::span(regression_seeds).first<14>();
 /// These were recorded before the simulation cancelled tasks, and cancel none.
 inline constexpr auto seeds_without_cancel = std::span(regression_seeds).first<37>();

@@ -40,9 +40,9 @@ enum class rule {
 /// exemption applies, so that a violation would be reported.
 class rule_coverage {
   public:
-    /// Judges the rule. *Errors*: throws `failure` unless it `is_kept`.
+    /// Judges the rule. *Errors*: throws `failure` unless `is_kept`.
     void check(rule judged_rule, bool is_kept);
-    /// For a rule that forbids an action: the worker is in a state in which it would be reported.
+    /// Counts a rule that forbids an action as judged, because that action would be reported now.
     void count(rule judged_rule);
 
     coverage result() const;

@@ -29,14 +29,14 @@ class shared_limits {
                          const tools::scheduling::permit_request& request);
     void on_run_started(broker::session session, std::size_t slot);
     void on_run_ended(broker::session session, std::size_t slot);
-    /// Since when no other connection has held a permit; `never` while one does.
+    /// Returns since when no other connection has held a permit, or `never` while one does.
     time_point uncontested_since(broker::session session) const;
 
   private:
     struct holder {
-        std::array<std::uint64_t, 2> permits = {}; ///< of the jobs and of the rate
+        std::array<std::uint64_t, 2> permits = {}; ///< of --shared-jobs and of --shared-rate
         std::array<std::uint64_t, 2> places_in_line = {};
-        time_point changed_at = {}; ///< its permits
+        time_point changed_at = {}; ///< when `permits` was last set
         std::set<std::size_t> busy_slots = {};
         std::vector<time_point> starts = {};
     };

@@ -13,7 +13,7 @@ std::shared_ptr<const tools::scheduling::run_output> worker::output_of(task_numb
     return output;
 }
 
-/// The next queue can be full, like the failed queue.
+/// The queue for chained tasks refuses them while the broker is full, as the failed queue does.
 void worker::send_result(const tools::scheduling::action::publish& request) {
     const tools::scheduling::outgoing& sent = request.message;
     const std::uint32_t task = taken_.at(request.task).what.task;

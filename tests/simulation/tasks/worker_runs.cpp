@@ -20,7 +20,7 @@ void worker::open_children() {
 }
 
 void worker::execute(const action::drain& /*notice*/) {
-    if (host_.has_alarm()) // it will not wait for the messages that are blocked
+    if (host_.has_alarm()) // a draining worker does not wait for blocked publishes
         note_fault();
     for (long_lived_child& each : children_)
         each.drain();
@@ -129,7 +129,7 @@ void worker::end_run(std::size_t slot, const tools::scheduling::run_result& resu
     carry_out();
 }
 
-/// The reader takes the oldest bodies, one at least.
+/// The reader of the worker's stdout takes one or more of the oldest bodies.
 void worker::on_written() {
     if (is_reader_stalled_ && options_.may_lose_unread_bodies())
         for (const auto& [slot, each] : runs_)
