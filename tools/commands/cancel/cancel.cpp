@@ -2,7 +2,6 @@
 
 #include <commands/cancel/cancel_call.hpp>
 #include <commands/cancel/options.hpp>
-#include <common/io/confirmation.hpp>
 #include <common/io/escalate.hpp>
 #include <common/io/host_name.hpp>
 #include <common/task_format/task_parser.hpp>
@@ -56,14 +55,10 @@ class canceller {
 
     asio::awaitable<int> cancel() {
         if (options_.must_ask) {
-            session_.log().line().print(fmt::format("cancel all tasks of '{}' that match, even "
-                                                    "running ones (--dry-run lists them)? [y/N] ",
-                                                    printable(queue_)));
-            const bool is_wanted = co_await await_yes(session_.executor());
-            if (!is_wanted) {
-                session_.log().plain("nothing was cancelled");
-                co_return to_int(exit_code::failed_tasks);
-            }
+            const std::string question = fmt::format("cancel all tasks of '{}' that match, even "
+                                                     "running ones (--dry-run lists them)?",
+                                                     printable(queue_));
+            co_await session_.require_confirmation(question, "nothing was cancelled");
         }
         co_await session_.pool().open_main();
         if (reader_.api() != nullptr) // a wrong URL must fail before any task is cancelled
@@ -93,42 +88,39 @@ class canceller {
   private:
     asio::awaitable<int> search_everywhere() {
         co_await workers_.announce(options_.is_dry_run ? cancel_mode::find : cancel_mode::cancel);
-        const int exit_status = co_await search_queues();
+        const int exit_status = co_await session_.attempt(search_queues());
         if (!options_.is_dry_run)
             co_await workers_.await_deliveries();
         co_await workers_.announce(cancel_mode::end);
         co_return exit_status;
     }
 
-    asio::awaitable<int> search_queues() {
+    asio::awaitable<void> search_queues() {
         const std::vector<std::string> names(1, queue_);
         reader_.refresh();
         const std::vector<stats::queue_status> found = co_await reader_.read(names);
         const stats::queue_status& state = found.front();
         if (state.problem)
-            co_return session_.report_problems(found);
+            throw advice_error(*state.problem);
         session_.report_unchecked(found);
         learn_from(state);
         chained_count_ = 0;
-        int exit_status = 0;
         for (const auto& [name, count] : state.retry_queues)
             if (count > 0 && is_lease_of(queue_, name))
                 session_.log().important_warning(fmt::format(
                     "'{}' was not searched; its task returns when the lease expires", name));
-            else if (count > 0 && exit_status == 0)
-                exit_status = co_await search_queue(name);
-        if (exit_status == 0)
-            exit_status = co_await search_queue(queue_);
+            else if (count > 0)
+                co_await search_queue(name);
+        co_await search_queue(queue_);
         // It may be a pass that has made no copy yet, and gives its tasks back in a moment.
-        has_met_unknown_reader_ = exit_status == 0 && source_ == queue_ && shared_queue_.empty() &&
+        has_met_unknown_reader_ = source_ == queue_ && shared_queue_.empty() &&
                                   state.workers.empty() && other_consumer_count_ == 0 &&
                                   (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
-        if (exit_status == 0 && !state.waiting)
-            exit_status = session_.fail(
+        if (!state.waiting)
+            throw advice_error(
                 {fmt::format("cannot search all retry queues: {}", fmt::join(state.notes, "; ")),
                  {},
                  exit_code::temporary});
-        co_return exit_status;
     }
 
     void learn_from(const stats::queue_status& state) {
@@ -147,11 +139,11 @@ class canceller {
                             queue_, stats::count_of(other_consumer_count_, "consumer")));
     }
 
-    asio::awaitable<int> search_queue(std::string name) {
+    asio::awaitable<void> search_queue(std::string name) {
         // A queue with a single active consumer cannot be read, which does no harm if it is empty.
         const auto counts = co_await read_counts(reader_.connection(), name);
         if (signal_ != 0 || (counts && counts->ready == 0 && counts->consumers > 0))
-            co_return 0;
+            co_return;
         pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
         source_ = name;
         const browse::pass_plan plan{.queue = name,
@@ -159,45 +151,47 @@ class canceller {
                                      .make_room = [this] { return settle(); },
                                      .conclude = [this] { return settle(); }};
         const pass_planner planner = std::bind_front(&canceller::adapt, this);
-        int exit_status =
+        const int exit_status =
             co_await pass_over(session_, session_.pool().main(), *pass_, plan, planner);
-        if (problem_)
-            exit_status = session_.fail(*problem_);
-        if (exit_status == 0 && !check_search_is_complete(session_.log(), *pass_, name))
-            exit_status = to_int(exit_code::temporary);
         if (pass_->has_overlapped())
             shared_queue_ = name;
-        if (exit_status == 0 && name != queue_ && pass_->replaced_count() > 0) {
+        if (problem_)
+            throw advice_error(*problem_);
+        if (exit_status != 0)
+            throw reported_error(exit_status);
+        if (!check_search_is_complete(session_.log(), *pass_, name))
+            throw reported_error(exit_code::temporary);
+        if (name != queue_ && pass_->replaced_count() > 0) {
             const auto length = co_await pass_->reader().count_now();
             if (length > pass_->replaced_count())
                 session_.log().warning(fmt::format(
                     "tasks entered '{}' while it was read, so older ones may wait for them", name));
         }
-        co_return exit_status;
     }
 
-    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+    void adapt(const source_queue& source, browse::pass_plan& plan) {
         if (source.name != queue_) {
             plan.keeping.copy = browse::copy_for_retry_queue;
         } else if (!source.is_ours && !options_.copies) {
             if (!source.is_requeue_free)
-                return advice{
-                    fmt::format("'{}' was not read: it may belong to another application, and on "
-                                "this broker a search would alter its other messages",
-                                queue_),
-                    "--copy allows that; see taskwire peek --help", exit_code::configuration};
+                throw advice_error(
+                    {fmt::format("'{}' was not read: it may belong to another application, and on "
+                                 "this broker a search would alter its other messages",
+                                 queue_),
+                     "--copy allows that; see taskwire peek --help", exit_code::configuration});
             if (!options_.is_dry_run && !has_failed_queue_ &&
                 failed_queue_ == failed_queue_of(queue_))
-                return advice{
-                    fmt::format("'{}' was not read: it may belong to another application, and '{}' "
-                                "would mark it as a queue of tasks",
-                                queue_, failed_queue_),
-                    "give another name with --failed-queue, or --copy if taskwire workers serve it",
-                    exit_code::configuration};
+                throw advice_error(
+                    {fmt::format(
+                         "'{}' was not read: it may belong to another application, and '{}' "
+                         "would mark it as a queue of tasks",
+                         queue_, failed_queue_),
+                     "give another name with --failed-queue, or --copy if taskwire workers serve "
+                     "it",
+                     exit_code::configuration});
             plan.keeping.copy = nullptr;
         }
         plan_search(*pass_, plan);
-        return std::nullopt;
     }
 
     /// After a problem the pass goes on, because that keeps the order of the queue.

@@ -97,57 +97,59 @@ std::string render_parts(const stats::queue_status& of, const state_queues& stat
     return join_lines(align_rows(rows, "<>"));
 }
 
-std::optional<advice> obstacle_to_deleting(const stats::queue_status& of, const state_queues& state,
-                                           const delete_options& options) {
+/// *Errors*: throws advice_error if the queue is in use, or if that is unknown.
+void require_unused(const stats::queue_status& of, const state_queues& state,
+                    const delete_options& options) {
     const bool has_leftovers =
         of.state == stats::queue_state::missing &&
         (of.is_paused == true || state.has_schedule || !state.of_limits.empty() ||
          !state.limits_in_use.empty() || !parts_of(of).empty());
     if (of.problem && !has_leftovers)
-        return of.problem;
+        throw advice_error(*of.problem);
     const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
     if (workers > 0)
-        return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                  stats::count_of(workers, "worker")),
-                      "stop them first; taskwire status lists the workers", exit_code::temporary};
+        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", of.queue,
+                                        stats::count_of(workers, "worker")),
+                            "stop them first; taskwire status lists the workers",
+                            exit_code::temporary});
     if (of.consumers > 0U)
-        return advice{fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                  stats::count_of(of.consumers.value_or(0), "consumer")),
-                      fmt::format("stop them first; {}", stats::dead_node_hint),
-                      exit_code::temporary};
+        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", of.queue,
+                                        stats::count_of(of.consumers.value_or(0), "consumer")),
+                            fmt::format("stop them first; {}", stats::dead_node_hint),
+                            exit_code::temporary});
     if (!state.limits_in_use.empty())
-        return advice{
-            fmt::format("nothing was deleted: workers are using '{}'", state.limits_in_use.front()),
-            "stop all workers with that limit first", exit_code::temporary};
+        throw advice_error({fmt::format("nothing was deleted: workers are using '{}'",
+                                        state.limits_in_use.front()),
+                            "stop all workers with that limit first", exit_code::temporary});
     if (of.coverage != stats::roll_call_coverage::complete)
-        return advice{"nothing was deleted: " + stats::describe_gap(of.queue, of.coverage),
-                      "try again when that node is running", exit_code::unavailable};
+        throw advice_error({"nothing was deleted: " + stats::describe_gap(of.queue, of.coverage),
+                            "try again when that node is running", exit_code::unavailable});
     if (!of.notes.empty())
-        return advice{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
+        throw advice_error({fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}});
     if (state.has_schedule && !options.takes_schedules)
-        return advice{fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
-                                  "may still be running",
-                                  of.queue),
-                      "stop each taskwire schedule for this queue, then add --schedules",
-                      exit_code::temporary};
-    return std::nullopt;
+        throw advice_error(
+            {fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
+                         "may still be running",
+                         of.queue),
+             "stop each taskwire schedule for this queue, then add --schedules",
+             exit_code::temporary});
 }
 
 std::uint64_t task_count_of(const stats::queue_status& of) {
     return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
 }
 
-asio::awaitable<std::optional<advice>> check_for_owner(control_channel& by, std::string queue) {
+asio::awaitable<void> require_no_owner(control_channel& by, std::string queue) {
     const std::string owner = owner_of(queue);
     if (owner.empty())
-        co_return std::nullopt;
+        co_return;
     const auto counts = co_await read_counts(by, owner);
-    if (!counts)
-        co_return std::nullopt;
-    co_return advice{
-        fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
-        "taskwire purge deletes tasks, and taskwire topology --prune deletes unused retry queues",
-        exit_code::configuration};
+    if (counts)
+        throw advice_error(
+            {fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
+             "taskwire purge deletes tasks, and taskwire topology --prune deletes unused retry "
+             "queues",
+             exit_code::configuration});
 }
 
 /// A lease queue has a random name, which only its task knows. This consumes the tasks.
@@ -302,30 +304,26 @@ asio::awaitable<int> delete_parts(session& run, control_channel& by, const stats
 asio::awaitable<int> delete_queue(session& run, stats::status_reader& reader,
                                   std::vector<std::string> names, const delete_options& options) {
     control_channel& by = reader.connection();
-    std::optional<advice> obstacle = co_await check_for_owner(by, names.front());
-    if (obstacle)
-        co_return run.fail(*obstacle);
+    co_await require_no_owner(by, names.front());
     std::vector<stats::queue_status> found = co_await reader.read(names);
     state_queues state = co_await find_state_queues(reader, found.front());
+    require_unused(found.front(), state, options);
     const std::uint64_t shown = task_count_of(found.front());
-    if (!options.is_confirmed && !obstacle_to_deleting(found.front(), state, options)) {
+    if (!options.is_confirmed) {
         const std::string question =
             render_parts(found.front(), state) + "\ndelete these queues with their tasks?";
-        const bool is_wanted = co_await run.confirm_deletion(question);
-        if (!is_wanted)
-            co_return to_int(exit_code::failed_tasks);
+        co_await run.require_confirmation(question, "nothing was deleted");
         reader.refresh(); // a worker or a producer may have started meanwhile
         found = co_await reader.read(names);
         state = co_await find_state_queues(reader, found.front());
+        require_unused(found.front(), state, options);
     }
     const stats::queue_status& of = found.front();
-    obstacle = obstacle_to_deleting(of, state, options);
-    if (!obstacle && task_count_of(of) > shown)
-        obstacle = {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
-                                stats::count_of(task_count_of(of), "task"), shown),
-                    "stop its producers first", exit_code::temporary};
-    if (obstacle)
-        co_return run.fail(*obstacle);
+    if (task_count_of(of) > shown)
+        throw advice_error(
+            {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
+                         stats::count_of(task_count_of(of), "task"), shown),
+             "stop its producers first", exit_code::temporary});
     const int exit_status = co_await delete_parts(run, by, of, state);
     co_return exit_status;
 }

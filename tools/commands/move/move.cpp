@@ -72,10 +72,8 @@ class mover {
                 problem = missing_queue(from_);
             else if (is_missing(fault))
                 problem.remedy = "check the name, or add --create";
-            problem_ = problem;
+            throw advice_error(problem);
         }
-        if (problem_)
-            co_return session_.fail(*problem_);
         int exit_status = co_await read_sources(source);
         target_.outlet().close();
         co_await session_.pool().disconnect(purpose::main);
@@ -138,20 +136,19 @@ class mover {
         co_return 0;
     }
 
-    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
+    void adapt(const source_queue& source, browse::pass_plan& plan) {
         requeue_foreign_messages(source, plan);
         if (!options_.is_search())
-            return std::nullopt;
+            return;
         if (is_timer_queue(source.name) && !is_lease_of(owner_of(source.name), source.name))
             plan.keeping.copy = browse::copy_for_retry_queue;
         else if (!source.is_ours && !source.is_requeue_free)
-            return advice{
-                fmt::format("'{}' was not read: it may belong to another application, and on this "
-                            "broker a selection would alter its other messages",
-                            source.name),
-                "move all of them, or the first ones with --limit", exit_code::configuration};
+            throw advice_error(
+                {fmt::format("'{}' was not read: it may belong to another application, and on this "
+                             "broker a selection would alter its other messages",
+                             source.name),
+                 "move all of them, or the first ones with --limit", exit_code::configuration});
         plan_search(*pass_, plan);
-        return std::nullopt;
     }
 
     browse::pass_plan make_plan(const std::string& queue) {

@@ -107,8 +107,8 @@ bool would_gain_crashes(const delivery& task) {
     return marks.noted > 0 || (marks.is_redelivered && marks.counted);
 }
 
-std::optional<advice> choose_way_back(reporter& log, bool copies, const source_queue& source,
-                                      browse::pass_plan& plan) {
+void choose_way_back(reporter& log, bool copies, const source_queue& source,
+                     browse::pass_plan& plan) {
     if (source.is_requeue_free && !copies) {
         if (!source.is_classic) // there, even the first requeue looks like a crash
             plan.keeping.needs_copy = would_gain_crashes;
@@ -121,23 +121,23 @@ std::optional<advice> choose_way_back(reporter& log, bool copies, const source_q
             plan.keeping.copy = nullptr;
             plan.on_alarm = browse::alarm_rule::ignore;
         }
-        return std::nullopt;
+        return;
     }
     if (is_timer_queue(source.name))
-        return advice{
-            fmt::format(
-                "'{}' was not read, because copies of its tasks would start their wait again",
-                source.name),
-            "taskwire status counts these tasks; from RabbitMQ 4.3 on, peek needs no copies",
-            exit_code::configuration};
-    if (source.is_ours || copies)
-        return std::nullopt;
-    return advice{fmt::format("'{}' was not read: it may belong to another application, and on "
-                              "this broker a requeue counts towards its delivery limit",
-                              source.name),
-                  "--copy replaces the messages read with copies at the end of the queue, which "
-                  "lose their exchange, routing key, x-death and user_id",
-                  exit_code::configuration};
+        throw advice_error(
+            {fmt::format(
+                 "'{}' was not read, because copies of its tasks would start their wait again",
+                 source.name),
+             "taskwire status counts these tasks; from RabbitMQ 4.3 on, peek needs no copies",
+             exit_code::configuration});
+    if (!source.is_ours && !copies)
+        throw advice_error(
+            {fmt::format("'{}' was not read: it may belong to another application, and on "
+                         "this broker a requeue counts towards its delivery limit",
+                         source.name),
+             "--copy replaces the messages read with copies at the end of the queue, which "
+             "lose their exchange, routing key, x-death and user_id",
+             exit_code::configuration});
 }
 
 /// Reads the tasks to show. A copy goes to the end of the queue, so the order stays only if all
@@ -203,9 +203,8 @@ class peeker {
         return std::max<std::uint64_t>(pass_.reader().count().value_or(0), result_.count());
     }
 
-    std::optional<advice> adapt(const source_queue& source, browse::pass_plan& plan) {
-        if (auto obstacle = choose_way_back(session_.log(), options_.copies, source, plan))
-            return obstacle;
+    void adapt(const source_queue& source, browse::pass_plan& plan) {
+        choose_way_back(session_.log(), options_.copies, source, plan);
         if (is_search_) {
             plan_search(pass_, plan);
         } else if (source.is_ours && plan.keeping.copy != nullptr && !options_.is_quick) {
@@ -213,7 +212,6 @@ class peeker {
             needs_copy_ = std::exchange(plan.keeping.needs_copy, nullptr);
             plan.approve = std::bind_front(&peeker::check_order, this, plan.approve);
         }
-        return std::nullopt;
     }
 
     asio::awaitable<bool> check_order(std::function<asio::awaitable<bool>()> approve) {

@@ -74,23 +74,19 @@ asio::awaitable<std::uint64_t> purge_queues(control_channel& by, std::vector<std
     co_return count;
 }
 
-asio::awaitable<int> purge(session& run, stats::status_reader& reader, const purge_options& options,
-                           std::vector<std::string> names) {
+asio::awaitable<void> purge(session& run, stats::status_reader& reader,
+                            const purge_options& options, std::vector<std::string> names) {
     const std::vector<stats::queue_status> found = co_await reader.read(names);
     const stats::queue_status& of = found.front();
     if (of.problem)
-        co_return run.report_problems(found);
-    if ((options.takes_waiting && !of.waiting) || (options.takes_failed && !of.failed)) {
-        const advice unknown{fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}};
-        co_return run.fail(unknown);
-    }
+        throw advice_error(*of.problem);
+    if ((options.takes_waiting && !of.waiting) || (options.takes_failed && !of.failed))
+        throw advice_error({fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}});
     if (!options.is_confirmed) {
         const std::string question =
             fmt::format("{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
                         spell_selection(options, of.ready, of.waiting, of.failed), of.queue);
-        const bool is_wanted = co_await run.confirm_deletion(question);
-        if (!is_wanted)
-            co_return to_int(exit_code::failed_tasks);
+        co_await run.require_confirmation(question, "nothing was deleted");
     }
     run.start_change("the tasks may still be deleted; check with taskwire status");
     // In the order in which tasks move, so that none escapes.
@@ -121,7 +117,6 @@ asio::awaitable<int> purge(session& run, stats::status_reader& reader, const pur
         run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
                                    "deletes those too",
                                    of.queue, stats::count_of(of.waiting.value_or(0), "task")));
-    co_return to_int(exit_code::ok);
 }
 
 } // namespace

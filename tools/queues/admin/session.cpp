@@ -82,12 +82,16 @@ std::vector<help_row> with_usual_statuses(std::vector<help_row> own) {
 }
 
 session::session(const invocation& call, const shared_options& shared)
-    : broker_(resolve(shared, call.command)),
-      console_(call.tool, shared, broker_),
+    : session(call, shared, resolve(shared, call.command)) {}
+
+session::session(const invocation& call, const shared_options& shared, connect_options broker,
+                 reporter::formatter log_format)
+    : broker_(std::move(broker)),
+      console_(call.tool, shared, broker_, log_format),
       strand_(asio::make_strand(asio::any_io_executor(console_.io.get_executor()))),
       pool_(strand_, broker_, shared.url_file, console_.says) {}
 
-int session::run(asio::awaitable<int> work, const std::function<void()>& clean_up) {
+int session::run_event_loop(asio::awaitable<int> work, const std::function<void()>& clean_up) {
     int exit_status = 0;
     std::exception_ptr thrown;
     asio::co_spawn(strand_, std::move(work), [&](const std::exception_ptr& fault, int result) {
@@ -111,12 +115,13 @@ int session::run(asio::awaitable<int> work, const std::function<void()>& clean_u
     return exit_status;
 }
 
-asio::awaitable<bool> session::confirm_deletion(std::string question) {
+asio::awaitable<void> session::require_confirmation(std::string question, const char* if_declined) {
     log().line().print(question + " [y/N] ");
     const bool is_wanted = co_await await_yes(strand_);
-    if (!is_wanted)
-        log().plain("nothing was deleted");
-    co_return is_wanted;
+    if (!is_wanted) {
+        log().plain(if_declined);
+        throw reported_error(exit_code::failed_tasks);
+    }
 }
 
 advice_context session::context(const std::string& queue) const {

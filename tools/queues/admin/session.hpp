@@ -2,15 +2,17 @@
 
 #include <common/cli/console.hpp>
 #include <common/cli/program.hpp>
-#include <queues/broker/advice.hpp>
+#include <queues/broker/advice_error.hpp>
 #include <queues/stats/status_reader.hpp>
 
 #include <asio/awaitable.hpp>
 
+#include <exception>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 /// What the subcommands that inspect and steer queues have in common.
@@ -38,20 +40,54 @@ std::vector<option> with_reader_options(std::vector<option> own, stats::reader_o
 /// The exit statuses that they share, around their own.
 std::vector<help_row> with_usual_statuses(std::vector<help_row> own);
 
-/// One run: its broker, its console and its event loop.
+/// Ends a step of a command that has already printed the reason.
+struct reported_error : std::exception {
+    explicit reported_error(int status) : exit_status(status) {}
+    explicit reported_error(exit_code code) : exit_status(to_int(code)) {}
+
+    int exit_status;
+};
+
+/// Runs a command that does one thing and exits. It owns the connections, the console and the
+/// event loop. A step of the command fails by throwing advice_error or reported_error.
 class session {
   public:
+    /// Names its connections after the command.
     session(const invocation& call, const shared_options& shared);
+    session(const invocation& call, const shared_options& shared, connect_options broker,
+            reporter::formatter log_format = nullptr);
 
-    /// Returns the exit status of `work`, or that of its AMQP or API error, which it reports.
-    /// It then calls `clean_up`, and closes the connections.
-    int run(asio::awaitable<int> work, const std::function<void()>& clean_up = {});
+    /// Attempts `work`, calls `clean_up`, closes the connections, and returns the exit status.
+    /// It also reports an error of AMQP or of the management API, and returns its status.
+    template <class Result>
+    int run(asio::awaitable<Result> work, const std::function<void()>& clean_up = {}) {
+        return run_event_loop(attempt(std::move(work)), clean_up);
+    }
+
+    /// Returns the exit status of `step`: what it returns, or else 0, or the status of its failure,
+    /// which is then reported. So a command can still print a summary of its partial work. Errors
+    /// of AMQP and of the management API pass through to run().
+    template <class Result>
+    asio::awaitable<int> attempt(asio::awaitable<Result> step) {
+        int exit_status = 0;
+        try {
+            if constexpr (std::is_void_v<Result>)
+                co_await std::move(step);
+            else
+                exit_status = co_await std::move(step);
+        } catch (const advice_error& fault) {
+            exit_status = fail(fault.reason());
+        } catch (const reported_error& fault) {
+            exit_status = fault.exit_status;
+        }
+        co_return exit_status;
+    }
 
     /// Call it before the first request that changes something. If the broker then stops answering,
     /// run() reports an unknown outcome, followed by `doubt`.
     void start_change(std::string doubt) { doubt_ = std::move(doubt); }
-    /// Asks on the terminal before something is deleted, and reports a "no".
-    asio::awaitable<bool> confirm_deletion(std::string question);
+    /// Asks on the terminal. After a "no", it prints `if_declined` and throws reported_error.
+    asio::awaitable<void> require_confirmation(std::string question, const char* if_declined);
 
     const connect_options& broker() const { return broker_; }
     const strand& executor() const { return strand_; }
@@ -66,6 +102,8 @@ class session {
     void report_unchecked(const std::vector<stats::queue_status>& queues);
 
   private:
+    int run_event_loop(asio::awaitable<int> work, const std::function<void()>& clean_up);
+
     connect_options broker_;
     console console_;
     strand strand_;

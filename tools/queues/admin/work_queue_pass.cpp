@@ -83,10 +83,8 @@ asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue
     co_return false;
 }
 
-/// Fills in `source`. Returns why the queue must not be read, if so.
-asio::awaitable<std::optional<advice>> examine_source(client on, control_channel& by,
-                                                      source_queue& source) {
-    const std::string& queue = source.name;
+/// *Errors*: throws advice_error if the queue must not be read.
+asio::awaitable<source_queue> examine_source(client on, control_channel& by, std::string queue) {
     std::optional<queue_counts> counts = queue_counts{};
     try {
         counts = co_await read_counts(by, queue);
@@ -95,25 +93,27 @@ asio::awaitable<std::optional<advice>> examine_source(client on, control_channel
             throw;
     }
     if (!counts)
-        co_return missing_queue(queue);
+        throw advice_error(missing_queue(queue));
     const bool has_consumers = counts->consumers > 0;
     const queue_kind kind = co_await read_queue_kind(on, queue, by.broker());
     if (kind == queue_kind::stream)
-        co_return advice{fmt::format("'{}' is a stream", queue),
-                         "tasks need a quorum or a classic queue", exit_code::configuration};
+        throw advice_error({fmt::format("'{}' is a stream", queue),
+                            "tasks need a quorum or a classic queue", exit_code::configuration});
     const planned_queue usual = plan_work_queue(
         queue, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
         failed_queue_of(queue));
     const queue_inspection found = co_await inspect_queue(by, usual);
     const queue_traits& traits = found.traits;
     if (traits.is_auto_delete && !has_consumers)
-        co_return advice{fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
-                         "start a consumer first, and keep it running", exit_code::configuration};
+        throw advice_error(
+            {fmt::format("'{}' is auto-delete, so reading it would delete it", queue),
+             "start a consumer first, and keep it running", exit_code::configuration});
     if (traits.has_single_active_consumer && has_consumers)
-        co_return advice{fmt::format("'{}' delivers only to its active consumer", queue),
-                         "stop its consumers first", exit_code::temporary};
+        throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
+                            "stop its consumers first", exit_code::temporary});
     const table server = co_await on.server_properties();
     const broker_version version = version_of(server);
+    source_queue source{queue};
     source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
     source.has_ttl = found.arguments.find("x-message-ttl").has_value();
     source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
@@ -121,50 +121,42 @@ asio::awaitable<std::optional<advice>> examine_source(client on, control_channel
     source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);
     if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
         source.is_ours = co_await is_our_failed_queue(by, failed_queue_of(queue), version);
-    co_return std::nullopt;
+    co_return source;
 }
 
 /// A queue without a leader looks empty.
-asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue,
-                                   std::optional<advice>& obstacle) {
+asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) {
     if (!pass.reader().seems_empty())
         co_return true;
     const queue_answer answer = co_await survey(pass.copies(), queue);
     if (const auto* none = std::get_if<no_count>(&answer))
-        obstacle = {none->why, {}, exit_code::unavailable};
+        throw advice_error({none->why, {}, exit_code::unavailable});
     if (const auto* counts = std::get_if<queue_counts>(&answer))
         pass.reader().limit(counts->ready);
-    co_return !obstacle;
+    co_return true;
 }
 
-asio::awaitable<std::optional<advice>> read_source(client on, browse::queue_pass& pass,
-                                                   browse::pass_plan plan, pass_planner adapt) {
-    source_queue source{plan.queue};
-    std::optional<advice> obstacle = co_await examine_source(on, pass.copies(), source);
+asio::awaitable<void> read_source(client on, browse::queue_pass& pass, browse::pass_plan plan,
+                                  pass_planner adapt) {
+    const source_queue source = co_await examine_source(on, pass.copies(), plan.queue);
     plan.keeping.copy =
         is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
     plan.keeping.may_have_workers = true;
-    plan.approve = std::bind_front(check_leader, std::ref(pass), source.name, std::ref(obstacle));
-    if (!obstacle)
-        obstacle = adapt(source, plan);
-    if (obstacle)
-        co_return obstacle;
+    plan.approve = std::bind_front(check_leader, std::ref(pass), source.name);
+    adapt(source, plan);
     const browse::pass_end end = co_await pass.run(on, plan);
     if (end == browse::pass_end::no_such_queue)
-        obstacle = missing_queue(source.name);
+        throw advice_error(missing_queue(source.name));
     if (end == browse::pass_end::alarm)
-        obstacle = {pass.alarm() + ", so no task was read", "try again when the alarm has ended",
-                    exit_code::temporary};
-    co_return obstacle;
+        throw advice_error({pass.alarm() + ", so no task was read",
+                            "try again when the alarm has ended", exit_code::temporary});
 }
 
 } // namespace
 
-std::optional<advice> requeue_foreign_messages(const source_queue& source,
-                                               browse::pass_plan& plan) {
+void requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan) {
     if ((source.is_requeue_free && !source.is_ours) || is_timer_queue(source.name))
         plan.keeping.copy = nullptr;
-    return std::nullopt;
 }
 
 void plan_search(browse::queue_pass& pass, browse::pass_plan& plan) {
@@ -215,7 +207,9 @@ asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass
     try {
         if (owns_client)
             on = co_await run.pool().open_main();
-        problem = co_await read_source(on, pass, plan, adapt);
+        co_await read_source(on, pass, plan, adapt);
+    } catch (const advice_error& fault) {
+        problem = fault.reason();
     } catch (const error& fault) {
         const advice_context context = run.context(plan.queue);
         if (plan.outlet != nullptr && fault.code() == errc::request_timed_out)

@@ -19,11 +19,11 @@ struct source_queue {
     bool has_ttl = false;         // by its arguments; AMQP does not show policies
 };
 
-/// Adapts a plan to its queue. Returns why the queue must not be read, if so.
-using pass_planner = std::function<std::optional<advice>(const source_queue&, browse::pass_plan&)>;
+/// Adapts a plan to its queue. *Errors*: throws advice_error if the queue must not be read.
+using pass_planner = std::function<void(const source_queue&, browse::pass_plan&)>;
 
 /// Workers would count a requeue as a crash. Other messages are better left as they are.
-std::optional<advice> requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan);
+void requeue_foreign_messages(const source_queue& source, browse::pass_plan& plan);
 
 /// Completes a plan that looks for selected tasks. If the others are copied, it reads the whole
 /// queue, which keeps their order. Otherwise it must hold them all, so it reads a limited number.

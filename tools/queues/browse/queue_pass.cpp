@@ -1,7 +1,7 @@
 #include <queues/browse/queue_pass.hpp>
 
 #include <common/units/number.hpp>
-#include <queues/broker/advice.hpp>
+#include <queues/broker/advice_error.hpp>
 #include <queues/broker/queues.hpp>
 
 #include <fmt/format.h>
@@ -33,6 +33,8 @@ asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
         if (end == pass_end::read)
             co_await read_all();
     } catch (const error&) {
+        thrown = std::current_exception();
+    } catch (const advice_error&) {
         thrown = std::current_exception();
     }
     co_await close();

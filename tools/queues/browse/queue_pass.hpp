@@ -55,7 +55,7 @@ class queue_pass {
     queue_pass(connection_pool& pool, reporter& say);
 
     /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
-    /// queue. *Errors*: throws taskwire::error.
+    /// queue. *Errors*: throws taskwire::error, or the advice_error of a function of the plan.
     asio::awaitable<pass_end> run(client on, pass_plan plan);
 
     // For the plan's functions, and for questions afterwards.
