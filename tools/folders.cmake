@@ -96,7 +96,7 @@ taskwire_add_folder(commands/delete
 taskwire_add_folder(commands/failed
     SOURCES copies.cpp error_summary.cpp failed_task.cpp help_text.cpp inspection.cpp listing.cpp
         options.cpp result.cpp run.cpp selection.cpp
-    USES taskwire_tools_browse)
+    USES taskwire_tools_admin)
 taskwire_add_folder(commands/move
     SOURCES move.cpp move_target.cpp options.cpp
     USES taskwire_tools_admin)
@@ -120,7 +120,7 @@ taskwire_add_folder(commands/purge
 taskwire_add_folder(commands/schedule
     SOURCES cron_expression.cpp crontab.cpp driver.cpp entry_history.cpp history.cpp options.cpp
         planner.cpp recurrence.cpp run.cpp run_log.cpp status.cpp turn.cpp zone.cpp
-    USES taskwire_tools_broker taskwire_tools_health taskwire_tools_input)
+    USES taskwire_tools_admin taskwire_tools_health taskwire_tools_input)
 taskwire_add_folder(commands/status
     SOURCES status.cpp
     USES taskwire_tools_admin)
@@ -130,7 +130,7 @@ taskwire_add_folder(commands/top
 taskwire_add_folder(commands/topology
     SOURCES audit.cpp definitions.cpp help_text.cpp options.cpp policy_audit.cpp policy_rules.cpp
         run.cpp
-    USES taskwire_tools_browse taskwire_tools_stats)
+    USES taskwire_tools_admin)
 taskwire_add_folder(commands/wait
     SOURCES wait.cpp
     USES taskwire_tools_admin)

@@ -3,7 +3,6 @@
 #include <commands/failed/copies.hpp>
 #include <commands/failed/listing.hpp>
 #include <common/io/confirmation.hpp>
-#include <common/io/escalate.hpp>
 #include <common/task_format/format.hpp>
 #include <common/task_format/task_copy.hpp>
 #include <common/task_format/task_parser.hpp>
@@ -12,12 +11,10 @@
 #include <queues/broker/related_queues.hpp>
 #include <queues/browse/unknown_outcome.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
-#include <exception>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -43,27 +40,18 @@ bool concerns_all(const publish_outcome& outcome) {
 
 } // namespace
 
-inspection::inspection(asio::io_context& io, failed_options& options, const connect_options& to,
-                       reporter& say)
-    : io_(io),
+inspection::inspection(admin::session& session, failed_options& options)
+    : session_(session),
       options_(options),
-      say_(say),
-      context_(make_advice_context(say.tool(), to, options.failed_queue)),
-      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      pool_(strand_, to, options.shared.url_file, say),
-      pass_(pool_, say),
+      say_(session.log()),
+      context_(session.context(options.failed_queue)),
+      pass_(session.pool(), say_),
       search_(options.tasks),
       names_(options.ids),
       now_s_(seconds_since_1970()) {}
 
 inspection_result inspection::run() {
-    const auto on_end = [this](const std::exception_ptr& fault) {
-        pool_.close();
-        say_.line().detach();
-        escalate(fault);
-    };
-    asio::co_spawn(strand_, work(), on_end);
-    io_.run();
+    session_.run(work()); // the exit status follows from the result
     return std::move(result_);
 }
 
@@ -89,11 +77,11 @@ asio::awaitable<void> inspection::work() {
         if (result_.has_found_none() && say_.verbosity() >= 0)
             co_await count_waiting();
     }
-    co_await pool_.disconnect(purpose::main);
+    co_await session_.pool().disconnect(purpose::main);
 }
 
 asio::awaitable<void> inspection::inspect() {
-    client_ = co_await pool_.open_main();
+    client_ = co_await session_.pool().open_main();
     co_await correct_names();
     const table server = co_await client_.server_properties();
     const browse::pass_end end = co_await pass_.run(client_, make_plan(version_of(server)));
@@ -194,7 +182,7 @@ asio::awaitable<bool> inspection::is_wanted() {
         share = fmt::format("up to {} of {}", grouped(options_.count_max), share);
     say_.line().print(fmt::format("delete {} {} tasks in '{}'? [y/N] ", share,
                                   count ? grouped(*count) : "", options_.failed_queue));
-    const bool is_confirmed = co_await await_yes(strand_);
+    const bool is_confirmed = co_await await_yes(session_.executor());
     co_return is_confirmed;
 }
 

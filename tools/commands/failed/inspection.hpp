@@ -4,12 +4,10 @@
 #include <commands/failed/result.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
-#include <queues/broker/advice.hpp>
+#include <queues/admin/session.hpp>
 #include <queues/browse/queue_pass.hpp>
 
 #include <taskwire/client.hpp>
-
-#include <asio/io_context.hpp>
 
 #include <cstdint>
 #include <vector>
@@ -19,11 +17,10 @@ namespace taskwire::tools::failed {
 /// One run of `taskwire failed`: reads the failed queue, does with the chosen tasks what is
 /// asked, and gives the others back. A lost connection ends it.
 /// If QUEUE is the name of a failed queue, it corrects the options.
-/// *Lifetimes*: options and reporter are borrowed.
+/// *Lifetimes*: the session and the options are borrowed.
 class inspection {
   public:
-    inspection(asio::io_context& io, failed_options& options, const connect_options& to,
-               reporter& say);
+    inspection(admin::session& session, failed_options& options);
 
     inspection_result run();
 
@@ -43,12 +40,10 @@ class inspection {
     void on_retried(browse::read_task& task, const publish_outcome& outcome);
     void fail(const advice& what);
 
-    asio::io_context& io_;
+    admin::session& session_;
     failed_options& options_;
     reporter& say_;
     advice_context context_;
-    strand strand_;
-    connection_pool pool_;
     client client_;
     browse::queue_pass pass_;
     uuid_source new_ids_;

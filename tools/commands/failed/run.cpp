@@ -3,7 +3,6 @@
 #include <commands/failed/inspection.hpp>
 #include <commands/failed/listing.hpp>
 #include <commands/failed/options.hpp>
-#include <common/cli/console.hpp>
 #include <common/io/descriptor.hpp>
 
 #include <fmt/format.h>
@@ -82,14 +81,13 @@ int run(const invocation& call) {
     }
     if (options.needs_confirmation() && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("rm all needs --yes when stdin is not a terminal");
-    const connect_options to = resolve(options.shared, call.tool);
-    console out(call.tool, options.shared, to);
-    const inspection_result result = inspection(out.io, options, to, out.says).run();
-    if (!print(result, options, out.says, std::string_view(call.tool) != "taskwire"))
+    admin::session session(call, options.shared, resolve(options.shared, call.tool));
+    const inspection_result result = inspection(session, options).run();
+    if (!print(result, options, session.log(), std::string_view(call.tool) != "taskwire"))
         return exit_by_signal(SIGPIPE);
-    explain(result, options, out.says);
+    explain(result, options, session.log());
     if (options.what != action::show && !result.problem.has_value())
-        out.says.plain(render_summary(result, options));
+        session.log().plain(render_summary(result, options));
     return exit_status_of(result);
 }
 

@@ -53,11 +53,14 @@ int run(const invocation& call) {
     }
     const connect_options to =
         options.next_count ? connect_options{} : resolve(options.shared, "taskwire schedule");
-    console out(call.tool, options.shared, to, options.logs_json ? message_json : nullptr);
+    const reporter::formatter log_format = options.logs_json ? message_json : nullptr;
+    if (options.shows_status) {
+        admin::session session(call, options.shared, to, log_format);
+        return print_status(session, options);
+    }
+    console out(call.tool, options.shared, to, log_format);
     if (options.next_count)
         return print_next_runs(options, *options.next_count);
-    if (options.shows_status)
-        return print_status(out, options, to);
     return driver(out.io, options, to, out.says).run();
 }
 

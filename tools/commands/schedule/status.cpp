@@ -2,12 +2,10 @@
 
 #include <commands/schedule/turn.hpp>
 #include <common/console/text_table.hpp>
-#include <common/io/escalate.hpp>
 #include <queues/broker/connection_pool.hpp>
 
 #include <taskwire/printable.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -68,12 +66,11 @@ text_row status_row(const entry& source, const entry_status& status) {
 /// Takes a turn for each queue, because only the active consumer can read a history.
 class status_check {
   public:
-    status_check(const strand& executor, const schedule_options& options, const connect_options& to,
-                 reporter& log)
-        : options_(options),
-          log_(log),
-          pool_(executor, to, options.shared.url_file, log),
-          deadline_(executor) {}
+    status_check(admin::session& session, const schedule_options& options)
+        : session_(session),
+          options_(options),
+          pool_(session.pool()),
+          deadline_(session.executor()) {}
 
     asio::awaitable<void> read();
     exit_code print();
@@ -83,9 +80,9 @@ class status_check {
     void fail(const advice& why);
     void give_up(const std::string& problem);
 
+    admin::session& session_;
     const schedule_options& options_;
-    reporter& log_;
-    connection_pool pool_;
+    connection_pool& pool_;
     publisher publisher_;
     asio::steady_timer deadline_;
     std::optional<std::chrono::seconds> clock_offset_;
@@ -107,10 +104,9 @@ asio::awaitable<void> status_check::read() {
             if (!has_given_up_ && !pool_.main().reason())
                 co_await read_queue(queue);
     } catch (const error& why) {
-        fail(advise(why, make_advice_context(log_.tool(), pool_.broker(), {})));
+        fail(advise(why, session_.context({})));
     }
     deadline_.cancel();
-    pool_.close();
 }
 
 asio::awaitable<void> status_check::read_queue(std::string queue) {
@@ -138,7 +134,7 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
     } catch (const turn_error& failed) {
         fail(failed.why);
     } catch (const error& why) {
-        fail(advise(why, make_advice_context(log_.tool(), pool_.broker(), reader.state_queue())));
+        fail(advise(why, session_.context(reader.state_queue())));
     }
     co_await reader.close();
 }
@@ -146,7 +142,7 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
 void status_check::fail(const advice& why) {
     if (has_given_up_)
         return;
-    log_.error(why.problem, why.remedy);
+    session_.fail(why);
     status_ = std::max(status_, why.code);
 }
 
@@ -174,11 +170,9 @@ exit_code status_check::print() {
 
 } // namespace
 
-int print_status(console& out, const schedule_options& options, const connect_options& to) {
-    const strand executor = asio::make_strand(asio::any_io_executor(out.io.get_executor()));
-    status_check check(executor, options, to, out.says);
-    asio::co_spawn(executor, check.read(), escalate);
-    out.io.run();
+int print_status(admin::session& session, const schedule_options& options) {
+    status_check check(session, options);
+    session.run(check.read()); // print() returns the exit status
     return to_int(check.print());
 }
 

@@ -1,12 +1,12 @@
 #pragma once
 
 #include <commands/schedule/options.hpp>
-#include <common/cli/console.hpp>
+#include <queues/admin/session.hpp>
 
 namespace taskwire::tools::schedule {
 
 /// `--status`: prints each entry's last and next run, and returns the exit status. It creates no
 /// queue, and leaves each history as it is.
-int print_status(console& out, const schedule_options& options, const connect_options& to);
+int print_status(admin::session& session, const schedule_options& options);
 
 } // namespace taskwire::tools::schedule

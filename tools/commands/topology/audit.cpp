@@ -2,7 +2,6 @@
 
 #include <commands/topology/definitions.hpp>
 #include <commands/topology/policy_audit.hpp>
-#include <common/io/escalate.hpp>
 #include <common/task_format/format.hpp>
 #include <common/units/duration.hpp>
 #include <queues/broker/related_queues.hpp>
@@ -10,7 +9,6 @@
 #include <queues/browse/unknown_outcome.hpp>
 #include <queues/stats/vhost_listing.hpp>
 
-#include <asio/co_spawn.hpp>
 #include <asio/steady_timer.hpp>
 #include <fmt/format.h>
 
@@ -49,40 +47,28 @@ std::vector<limit_queues> limits_of(const topology_options& options) {
 
 } // namespace
 
-audit::audit(asio::io_context& io, const topology_options& options, const connect_options& to,
-             reporter& say)
-    : io_(io),
+audit::audit(admin::session& session, const topology_options& options)
+    : session_(session),
       options_(options),
-      say_(say),
-      context_(make_advice_context(say.tool(), to, options.queues.front().work)),
-      strand_(asio::make_strand(asio::any_io_executor(io.get_executor()))),
-      pool_(strand_, to, options.shared.url_file, say) {
-    if (auto address = management::resolve_api(options.api_url, to))
-        api_.emplace(pool_, std::move(*address));
+      say_(session.log()),
+      context_(session.context(options.queues.front().work)) {
+    if (auto address = management::resolve_api(options.api_url, session.broker()))
+        api_.emplace(session.pool(), std::move(*address));
 }
 
-int audit::run() {
-    asio::co_spawn(strand_, work(), [this](const std::exception_ptr& fault) {
-        say_.line().detach();
-        escalate(fault);
-    });
-    io_.run();
-    return status_;
-}
-
-asio::awaitable<void> audit::work() {
+asio::awaitable<int> audit::work() {
     try {
         co_await inspect();
     } catch (const error& fault) {
-        fail(advise(fault, context_));
+        status_ = session_.fail(advise(fault, context_));
     } catch (const management::api_error& fault) {
-        fail(fault.reason());
+        status_ = session_.fail(fault.reason());
     }
-    pool_.close();
+    co_return status_;
 }
 
 asio::awaitable<void> audit::inspect() {
-    client_ = co_await pool_.open_main();
+    client_ = co_await session_.pool().open_main();
     if (options_.what == action::prune) {
         for (const work_queue_names& each : options_.queues)
             co_await prune(each.work);
@@ -246,12 +232,12 @@ asio::awaitable<void> audit::prune(std::string queue) {
     std::string obstacle = co_await find_obstacle(queue, unused);
     if (obstacle.empty()) {
         say_.info(fmt::format("checking again in {}", spell_duration(options_.settle_time)));
-        asio::steady_timer pause(strand_, options_.settle_time);
+        asio::steady_timer pause(session_.executor(), options_.settle_time);
         co_await pause.async_wait(asio::use_awaitable);
         obstacle = co_await find_obstacle(queue, unused);
     }
     if (!obstacle.empty()) {
-        fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
+        status_ = session_.fail({"nothing was deleted: " + obstacle, "", exit_code::temporary});
         co_return;
     }
     try {
@@ -260,7 +246,8 @@ asio::awaitable<void> audit::prune(std::string queue) {
             say_.info(fmt::format("deleted '{}'", each.name));
         }
     } catch (const error& fault) {
-        fail(advise_on_change(fault, context_, "run the command again to see what is left"));
+        status_ = session_.fail(
+            advise_on_change(fault, context_, "run the command again to see what is left"));
     }
 }
 
@@ -327,11 +314,6 @@ asio::awaitable<std::string> audit::find_tasks(std::string name) {
     if (counts != nullptr && counts->ready > 0)
         co_return fmt::format("tasks are waiting in '{}'", name);
     co_return counts == nullptr || counts->is_proven ? std::string{} : doubt(name);
-}
-
-void audit::fail(const advice& what) {
-    status_ = to_int(what.code);
-    say_.error(what.problem, what.remedy);
 }
 
 } // namespace taskwire::tools::topology

@@ -3,13 +3,11 @@
 #include <commands/topology/options.hpp>
 #include <common/console/reporter.hpp>
 #include <common/task_format/format.hpp>
-#include <queues/broker/advice.hpp>
+#include <queues/admin/session.hpp>
 #include <queues/broker/queues.hpp>
 #include <queues/management/api.hpp>
 
 #include <taskwire/client.hpp>
-
-#include <asio/io_context.hpp>
 
 #include <chrono>
 #include <optional>
@@ -19,14 +17,13 @@
 namespace taskwire::tools::topology {
 
 /// One run of `taskwire-worker topology`. A lost connection ends it.
-/// *Lifetimes*: options and reporter are borrowed.
+/// *Lifetimes*: the session and the options are borrowed.
 class audit {
   public:
-    audit(asio::io_context& io, const topology_options& options, const connect_options& to,
-          reporter& say);
+    audit(admin::session& session, const topology_options& options);
 
     /// Returns the exit status.
-    int run();
+    asio::awaitable<int> work();
     /// What belongs on stdout.
     const std::string& text() const { return text_; }
 
@@ -36,7 +33,6 @@ class audit {
         std::string tasks; // how many, in words
     };
 
-    asio::awaitable<void> work();
     asio::awaitable<void> inspect();
     asio::awaitable<std::vector<planned_queue>> plan();
     asio::awaitable<bool> includes_schedule(std::string queue, broker_version version);
@@ -49,16 +45,13 @@ class audit {
     asio::awaitable<std::vector<rung>> find_unused(std::string queue);
     asio::awaitable<std::string> find_obstacle(std::string queue, std::vector<rung> unused);
     asio::awaitable<std::string> find_tasks(std::string name);
-    void fail(const advice& what);
 
-    asio::io_context& io_;
+    admin::session& session_;
     const topology_options& options_;
     reporter& say_;
     advice_context context_;
-    strand strand_;
-    connection_pool pool_;
     client client_;
-    control_channel control_{pool_};
+    control_channel control_{session_.pool()};
     std::optional<management::api> api_;
     std::string text_;
     int status_ = 0;
