@@ -41,17 +41,18 @@ bool is_chained_from(const task_selection& selection, std::string_view id) {
 /// *Lifetimes*: what it gets by reference is borrowed.
 class canceller {
   public:
-    canceller(session& run, const cancel_options& options)
-        : session_(run),
+    canceller(session& session, const cancel_options& options)
+        : session_(session),
           options_(options),
           queue_(options.queue),
           search_(options.selection),
-          reader_(run.pool(), options.reader),
-          workers_(run, reader_.locator(), queue_, options.selection, options.reader.answer_time,
+          reader_(session.pool(), options.reader),
+          workers_(session, reader_.locator(), queue_, options.selection,
+                   options.reader.answer_time,
                    [this](const found_task& task, const std::string& worker) {
                        record(task.id, task.is_running ? "running" : "prefetched", worker);
                    }),
-          signals_(run.executor()) {}
+          signals_(session.executor()) {}
 
     asio::awaitable<int> cancel() {
         if (options_.must_ask) {
@@ -388,9 +389,9 @@ int run_cancel(const invocation& call) {
     const std::optional<cancel_options> options = parse_cancel_options(call);
     if (!options)
         return to_int(exit_code::ok);
-    session run(call, options->shared);
-    canceller tasks(run, *options);
-    const int exit_status = run.run(tasks.cancel(), [&tasks] { tasks.close(); });
+    session session(call, options->shared);
+    canceller tasks(session, *options);
+    const int exit_status = session.run(tasks.cancel(), [&tasks] { tasks.close(); });
     return print(tasks.listing()) ? exit_status : exit_by_signal(SIGPIPE);
 }
 

@@ -52,10 +52,10 @@ std::vector<task_selection> split_selection(task_selection selection) {
 
 } // namespace
 
-cancel_call::cancel_call(session& run, stats::roll_call_locator& locator, std::string queue,
+cancel_call::cancel_call(session& session, stats::roll_call_locator& locator, std::string queue,
                          const task_selection& selection, std::chrono::milliseconds answer_time,
                          task_handler on_found)
-    : session_(run),
+    : session_(session),
       locator_(locator),
       queue_(std::move(queue)),
       answer_time_(answer_time),
@@ -64,11 +64,11 @@ cancel_call::cancel_call(session& run, stats::roll_call_locator& locator, std::s
       request_{.id = uuid_source().next(),
                .lifetime = renewal_margin + 2 * answer_time,
                .part_count = parts_.size()},
-      caller_(run.pool()),
-      closed_(run.executor()) {}
+      caller_(session.pool()),
+      closed_(session.executor()) {}
 
 asio::awaitable<void> cancel_call::announce(cancel_mode mode) {
-    const async_mutex::guard alone = co_await asking_.lock();
+    const async_mutex::guard lock = co_await roll_call_mutex_.lock();
     request_.mode = mode;
     const auto deadline = std::chrono::steady_clock::now() + settle_time_max;
     const auto is_done = [this](const auto& each) { return is_settled(each.second.progress); };
@@ -84,7 +84,7 @@ asio::awaitable<void> cancel_call::announce(cancel_mode mode) {
 asio::awaitable<void> cancel_call::await_deliveries() {
     constexpr std::chrono::milliseconds quiet_time{250};
     constexpr std::chrono::seconds time_max{5};
-    const async_mutex::guard alone = co_await asking_.lock();
+    const async_mutex::guard lock = co_await roll_call_mutex_.lock();
     const auto deadline = std::chrono::steady_clock::now() + time_max;
     const auto is_quiet = [](const auto& each) {
         return each.second.progress.found.empty() && each.second.progress.ending == 0;
@@ -101,7 +101,7 @@ asio::awaitable<void> cancel_call::await_deliveries() {
 asio::awaitable<void> cancel_call::keep_alive() {
     while (!is_closed_) {
         co_await closed_.wait_for(next_part() < parts_.size() ? settle_pause : renewal_interval);
-        const async_mutex::guard alone = co_await asking_.lock();
+        const async_mutex::guard lock = co_await roll_call_mutex_.lock();
         try {
             if (!is_closed_ && request_.mode == cancel_mode::cancel)
                 co_await ask();

@@ -23,7 +23,7 @@ class cancel_call {
     using task_handler = std::function<void(const found_task&, const std::string&)>;
 
     /// *Errors*: throws usage_error if the selection does not fit into a request.
-    cancel_call(session& run, stats::roll_call_locator& locator, std::string queue,
+    cancel_call(session& session, stats::roll_call_locator& locator, std::string queue,
                 const task_selection& selection, std::chrono::milliseconds answer_time,
                 task_handler on_found);
 
@@ -67,7 +67,7 @@ class cancel_call {
     std::vector<task_selection> parts_;
     cancel_request request_;
     stats::roll_caller caller_;
-    async_mutex asking_;
+    async_mutex roll_call_mutex_;
     wake_up closed_;
     std::map<std::string, participant> workers_;  // by id
     std::map<std::string, std::string> refusals_; // by the name of the worker

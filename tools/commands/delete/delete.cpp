@@ -74,23 +74,23 @@ command_table table_of(delete_options& out) {
 }
 
 /// The queues to delete, with their counts.
-std::vector<text_row> parts_of(const stats::queue_status& of) {
+std::vector<text_row> parts_of(const stats::queue_status& status) {
     std::vector<text_row> result;
-    result.reserve(of.retry_queues.size() + 2);
-    for (const auto& [name, count] : of.retry_queues)
+    result.reserve(status.retry_queues.size() + 2);
+    for (const auto& [name, count] : status.retry_queues)
         result.push_back({name, stats::spell_count(count)});
-    if (!of.failed_queues.empty())
-        result.push_back({failed_queue_of(of.queue), stats::spell_count(of.failed)});
-    if (!of.problem)
-        result.push_back({of.queue, stats::spell_count(of.ready)});
+    if (!status.failed_queues.empty())
+        result.push_back({failed_queue_of(status.queue), stats::spell_count(status.failed)});
+    if (!status.problem)
+        result.push_back({status.queue, stats::spell_count(status.ready)});
     return result;
 }
 
-std::string render_parts(const stats::queue_status& of, const state_queues& state) {
-    std::vector<text_row> rows = parts_of(of);
+std::string render_parts(const stats::queue_status& status, const state_queues& state) {
+    std::vector<text_row> rows = parts_of(status);
     if (state.has_schedule)
-        rows.insert(rows.begin(), text_row{schedule_queue_of(of.queue), "-"});
-    for (const std::string& each : state.of_limits)
+        rows.insert(rows.begin(), text_row{schedule_queue_of(status.queue), "-"});
+    for (const std::string& each : state.limit_queue_names)
         rows.insert(rows.begin(), text_row{each, "-"});
     rows.push_back({"QUEUE", "TASKS"});
     std::ranges::reverse(rows);
@@ -98,52 +98,54 @@ std::string render_parts(const stats::queue_status& of, const state_queues& stat
 }
 
 /// *Errors*: throws advice_error if the queue is in use, or if that is unknown.
-void require_unused(const stats::queue_status& of, const state_queues& state,
+void require_unused(const stats::queue_status& status, const state_queues& state,
                     const delete_options& options) {
     const bool has_leftovers =
-        of.state == stats::queue_state::missing &&
-        (of.is_paused == true || state.has_schedule || !state.of_limits.empty() ||
-         !state.limits_in_use.empty() || !parts_of(of).empty());
-    if (of.problem && !has_leftovers)
-        throw advice_error(*of.problem);
-    const std::uint64_t workers = of.workers.size() + of.silent_workers.value_or(0);
+        status.state == stats::queue_state::missing &&
+        (status.is_paused == true || state.has_schedule || !state.limit_queue_names.empty() ||
+         !state.limits_in_use.empty() || !parts_of(status).empty());
+    if (status.problem && !has_leftovers)
+        throw advice_error(*status.problem);
+    const std::uint64_t workers = status.workers.size() + status.silent_workers.value_or(0);
     if (workers > 0)
-        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", of.queue,
+        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", status.queue,
                                         stats::count_of(workers, "worker")),
                             "stop them first; taskwire status lists the workers",
                             exit_code::temporary});
-    if (of.consumers > 0U)
-        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", of.queue,
-                                        stats::count_of(of.consumers.value_or(0), "consumer")),
+    if (status.consumers > 0U)
+        throw advice_error({fmt::format("nothing was deleted: '{}' has {}", status.queue,
+                                        stats::count_of(status.consumers.value_or(0), "consumer")),
                             fmt::format("stop them first; {}", stats::dead_node_hint),
                             exit_code::temporary});
     if (!state.limits_in_use.empty())
         throw advice_error({fmt::format("nothing was deleted: workers are using '{}'",
                                         state.limits_in_use.front()),
                             "stop all workers with that limit first", exit_code::temporary});
-    if (of.coverage != stats::roll_call_coverage::complete)
-        throw advice_error({"nothing was deleted: " + stats::describe_gap(of.queue, of.coverage),
-                            "try again when that node is running", exit_code::unavailable});
-    if (!of.notes.empty())
-        throw advice_error({fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}});
+    if (status.coverage != stats::roll_call_coverage::complete)
+        throw advice_error(
+            {"nothing was deleted: " + stats::describe_gap(status.queue, status.coverage),
+             "try again when that node is running", exit_code::unavailable});
+    if (!status.notes.empty())
+        throw advice_error(
+            {fmt::format("nothing was deleted: {}", fmt::join(status.notes, "; ")), {}});
     if (state.has_schedule && !options.takes_schedules)
         throw advice_error(
             {fmt::format("nothing was deleted: '{}' has schedules, and their schedulers "
                          "may still be running",
-                         of.queue),
+                         status.queue),
              "stop each taskwire schedule for this queue, then add --schedules",
              exit_code::temporary});
 }
 
-std::uint64_t task_count_of(const stats::queue_status& of) {
-    return of.ready.value_or(0) + of.waiting.value_or(0) + of.failed.value_or(0);
+std::uint64_t task_count_of(const stats::queue_status& status) {
+    return status.ready.value_or(0) + status.waiting.value_or(0) + status.failed.value_or(0);
 }
 
-asio::awaitable<void> require_no_owner(control_channel& by, std::string queue) {
+asio::awaitable<void> require_no_owner(control_channel& control, std::string queue) {
     const std::string owner = owner_of(queue);
     if (owner.empty())
         co_return;
-    const auto counts = co_await read_counts(by, owner);
+    const auto counts = co_await read_counts(control, owner);
     if (counts)
         throw advice_error(
             {fmt::format("nothing was deleted: '{}' belongs to the queue '{}'", queue, owner),
@@ -153,16 +155,17 @@ asio::awaitable<void> require_no_owner(control_channel& by, std::string queue) {
 }
 
 /// A lease queue has a random name, which only its task knows. This consumes the tasks.
-asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connect_options& to,
+asio::awaitable<std::set<std::string>> find_lease_queues(client main_client,
+                                                         const connect_options& broker,
                                                          std::string queue, std::uint64_t ready) {
     std::set<std::string> result;
-    const queue_kind kind = co_await read_queue_kind(on, queue, to);
+    const queue_kind kind = co_await read_queue_kind(main_client, queue, broker);
     if (kind == queue_kind::stream)
         co_return result;
     consumer_options options;
     options.prefetch_count = 100;
     options.on_overflow = on_overflow::stop_reading;
-    const consumer tasks = co_await on.open_consumer(queue, options);
+    const consumer tasks = co_await main_client.open_consumer(queue, options);
     for (; ready > 0; --ready) {
         const std::optional<delivery> task = co_await tasks.next_within(search_silence_max);
         if (!task)
@@ -176,43 +179,43 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client on, const connec
 }
 
 /// A declaration needs the same permission as a deletion, and fails before anything is lost.
-asio::awaitable<bool> require_deletable(side_channel on, std::string queue) {
+asio::awaitable<bool> require_deletable(side_channel channel, std::string queue) {
     const spec::queue::declare existing{.queue = queue, .durable = true};
     try {
-        co_await on.request(existing);
+        co_await channel.request(existing);
     } catch (const error& fault) {
         if (fault.code() != reply_code::precondition_failed &&
             (fault.code() != reply_code::internal_error ||
-             !refusal_may_overflow(queue, on.broker())))
+             !refusal_may_overflow(queue, channel.broker())))
             throw;
     }
     co_return true;
 }
 
-asio::awaitable<void> delete_one(control_channel& by, std::string queue) {
-    const spec::queue::delete_ order{.queue = queue};
-    co_await by.request(order);
+asio::awaitable<void> delete_one(control_channel& control, std::string queue) {
+    const spec::queue::delete_ request{.queue = queue};
+    co_await control.request(request);
 }
 
 /// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
 /// missing queue.
-asio::awaitable<void> delete_work_queue(session& run, control_channel& by,
-                                        const stats::queue_status& of) {
-    if (!of.is_complete() && of.ready > 0U && of.ready <= searched_count_max) {
-        co_await by.disconnect(); // connections may be limited
-        const client on = co_await run.pool().open_main();
-        const std::set<std::string> leases =
-            co_await find_lease_queues(on, run.broker(), of.queue, of.ready.value_or(0));
-        co_await run.pool().disconnect(purpose::main);
+asio::awaitable<void> delete_work_queue(session& session, control_channel& control,
+                                        const stats::queue_status& status) {
+    if (!status.is_complete() && status.ready > 0U && status.ready <= searched_count_max) {
+        co_await control.disconnect(); // connections may be limited
+        const client main_client = co_await session.pool().open_main();
+        const std::set<std::string> leases = co_await find_lease_queues(
+            main_client, session.broker(), status.queue, status.ready.value_or(0));
+        co_await session.pool().disconnect(purpose::main);
         for (const std::string& each : leases)
-            co_await delete_one(by, each);
+            co_await delete_one(control, each);
     }
-    for (const auto& each : of.retry_queues)
-        co_await delete_one(by, each.first);
-    if (!of.problem)
-        co_await delete_one(by, of.queue);
-    if (of.is_paused == true)
-        co_await write_pause(by, of.queue, false);
+    for (const auto& each : status.retry_queues)
+        co_await delete_one(control, each.first);
+    if (!status.problem)
+        co_await delete_one(control, status.queue);
+    if (status.is_paused == true)
+        co_await write_pause(control, status.queue, false);
 }
 
 /// A worker records the queue in which a task has failed, and the broker does so for a dead letter.
@@ -243,88 +246,92 @@ asio::awaitable<void> sort_failed_task(browse::queue_pass& pass, const std::stri
 }
 
 /// Deletes the failed tasks of this queue, and the failed queue unless others use it.
-asio::awaitable<int> delete_failed_queue(session& run, control_channel& by,
-                                         const stats::queue_status& of, failed_counts& counts) {
-    const std::string name = failed_queue_of(of.queue);
-    if (of.failed != 0U) {
-        co_await by.disconnect();
-        browse::queue_pass pass(run.pool(), run.log());
+asio::awaitable<int> delete_failed_queue(session& session, control_channel& control,
+                                         const stats::queue_status& status, failed_counts& counts) {
+    const std::string name = failed_queue_of(status.queue);
+    if (status.failed != 0U) {
+        co_await control.disconnect();
+        browse::queue_pass pass(session.pool(), session.log());
         const browse::pass_plan plan{.queue = name,
                                      .on_alarm = browse::alarm_rule::requeue,
-                                     .visit =
-                                         std::bind_front(sort_failed_task, std::ref(pass),
-                                                         std::cref(of.queue), std::ref(counts))};
-        const client none;
-        const int exit_status = co_await pass_over(run, none, pass, plan, requeue_foreign_messages);
+                                     .visit = std::bind_front(sort_failed_task, std::ref(pass),
+                                                              std::cref(status.queue),
+                                                              std::ref(counts))};
+        const client no_client;
+        const int exit_status =
+            co_await pass_over(session, no_client, pass, plan, requeue_foreign_messages);
         if (exit_status != 0)
             co_return exit_status;
     }
-    const auto left = co_await read_counts(by, name);
-    if (counts.kept > 0 || (left && (left->ready > 0 || left->consumers > 0)))
-        run.log().warning(fmt::format("'{}' stays, because it has a reader, or tasks that may "
-                                      "belong to other queues; to remove it: taskwire delete {}",
-                                      name, shell_operands({name})));
+    const auto remaining = co_await read_counts(control, name);
+    if (counts.kept > 0 || (remaining && (remaining->ready > 0 || remaining->consumers > 0)))
+        session.log().warning(
+            fmt::format("'{}' stays, because it has a reader, or tasks that may "
+                        "belong to other queues; to remove it: taskwire delete {}",
+                        name, shell_operands({name})));
     else
-        co_await delete_one(by, name);
+        co_await delete_one(control, name);
     co_return to_int(exit_code::ok);
 }
 
-asio::awaitable<int> delete_parts(session& run, control_channel& by, const stats::queue_status& of,
-                                  const state_queues& state) {
+asio::awaitable<int> delete_parts(session& session, control_channel& control,
+                                  const stats::queue_status& status, const state_queues& state) {
     std::vector<std::string> parts;
-    for (const text_row& each : parts_of(of))
+    for (const text_row& each : parts_of(status))
         parts.push_back(each.front());
-    const bool are_deletable = co_await request_side_by_side(by, parts, require_deletable);
+    const bool are_deletable = co_await request_side_by_side(control, parts, require_deletable);
     if (!are_deletable)
         for (const std::string& each : parts)
-            co_await require_deletable(by, each);
-    run.start_change("the queues may still be deleted; run the command again to delete the rest");
-    co_await delete_work_queue(run, by, of);
+            co_await require_deletable(control, each);
+    session.start_change(
+        "the queues may still be deleted; run the command again to delete the rest");
+    co_await delete_work_queue(session, control, status);
     if (state.has_schedule)
-        co_await delete_one(by, schedule_queue_of(of.queue));
-    for (const std::string& each : state.of_limits)
-        co_await delete_one(by, each);
-    if (!state.of_limits.empty())
-        run.log().info(fmt::format("deleted the shared limits of '{}'", of.queue));
+        co_await delete_one(control, schedule_queue_of(status.queue));
+    for (const std::string& each : state.limit_queue_names)
+        co_await delete_one(control, each);
+    if (!state.limit_queue_names.empty())
+        session.log().info(fmt::format("deleted the shared limits of '{}'", status.queue));
     failed_counts failed;
     int exit_status = to_int(exit_code::ok);
-    if (!of.failed_queues.empty())
-        exit_status = co_await delete_failed_queue(run, by, of, failed);
-    run.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
-                                of.queue, stats::spell_count(of.ready.value_or(0)),
-                                stats::spell_count(of.waiting),
-                                stats::spell_count(failed.deleted)));
-    if (!of.is_complete())
-        run.log().info(fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
-                                   "'{0}.retry.*' may remain; delete finds those with --api-url",
-                                   of.queue));
+    if (!status.failed_queues.empty())
+        exit_status = co_await delete_failed_queue(session, control, status, failed);
+    session.log().plain(fmt::format("deleted '{}' with {} ready, {} waiting and {} failed tasks",
+                                    status.queue, stats::spell_count(status.ready.value_or(0)),
+                                    stats::spell_count(status.waiting),
+                                    stats::spell_count(failed.deleted)));
+    if (!status.is_complete())
+        session.log().info(
+            fmt::format("after a killed worker or an unusual --retry, '{0}.lease.*' and "
+                        "'{0}.retry.*' may remain; delete finds those with --api-url",
+                        status.queue));
     co_return exit_status;
 }
 
-asio::awaitable<int> delete_queue(session& run, stats::status_reader& reader,
+asio::awaitable<int> delete_queue(session& session, stats::status_reader& reader,
                                   std::vector<std::string> names, const delete_options& options) {
-    control_channel& by = reader.connection();
-    co_await require_no_owner(by, names.front());
+    control_channel& control = reader.connection();
+    co_await require_no_owner(control, names.front());
     std::vector<stats::queue_status> found = co_await reader.read(names);
     state_queues state = co_await find_state_queues(reader, found.front());
     require_unused(found.front(), state, options);
-    const std::uint64_t shown = task_count_of(found.front());
+    const std::uint64_t shown_count = task_count_of(found.front());
     if (!options.is_confirmed) {
         const std::string question =
             render_parts(found.front(), state) + "\ndelete these queues with their tasks?";
-        co_await run.require_confirmation(question, "nothing was deleted");
+        co_await session.require_confirmation(question, "nothing was deleted");
         reader.refresh(); // a worker or a producer may have started meanwhile
         found = co_await reader.read(names);
         state = co_await find_state_queues(reader, found.front());
         require_unused(found.front(), state, options);
     }
-    const stats::queue_status& of = found.front();
-    if (task_count_of(of) > shown)
+    const stats::queue_status& status = found.front();
+    if (task_count_of(status) > shown_count)
         throw advice_error(
-            {fmt::format("nothing was deleted: '{}' now has {} instead of {}", of.queue,
-                         stats::count_of(task_count_of(of), "task"), shown),
+            {fmt::format("nothing was deleted: '{}' now has {} instead of {}", status.queue,
+                         stats::count_of(task_count_of(status), "task"), shown_count),
              "stop its producers first", exit_code::temporary});
-    const int exit_status = co_await delete_parts(run, by, of, state);
+    const int exit_status = co_await delete_parts(session, control, status, state);
     co_return exit_status;
 }
 
@@ -337,12 +344,12 @@ int run_delete(const invocation& call) {
         return to_int(exit_code::ok);
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("delete needs --yes when stdin is not a terminal");
-    session run(call, options.shared);
+    session session(call, options.shared);
     const std::string failed = std::exchange(options.reader.failed_queue, {});
     if (!failed.empty() && failed != failed_queue_of(queues->front()))
-        run.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
-    stats::status_reader reader(run.pool(), options.reader);
-    return run.run(delete_queue(run, reader, *queues, options));
+        session.log().info(fmt::format("'{}' stays, because other queues may share it", failed));
+    stats::status_reader reader(session.pool(), options.reader);
+    return session.run(delete_queue(session, reader, *queues, options));
 }
 
 command_table delete_table() {

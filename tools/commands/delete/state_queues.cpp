@@ -12,41 +12,44 @@ namespace taskwire::tools::admin {
 namespace {
 
 /// True if the queue is missing, or the user may not configure it.
-bool is_out_of_reach(const error& why, const std::string& queue, const control_channel& by) {
-    return (is_channel_error(why) && !is_away(why)) ||
-           (why.code() == reply_code::internal_error && refusal_may_overflow(queue, by.broker()));
+bool is_out_of_reach(const error& fault, const std::string& queue, const control_channel& control) {
+    return (is_channel_error(fault) && !is_away(fault)) ||
+           (fault.code() == reply_code::internal_error &&
+            refusal_may_overflow(queue, control.broker()));
 }
 
-asio::awaitable<bool> has_schedule_queue(control_channel& by, const stats::queue_status& of) {
-    const std::string name = schedule_queue_of(of.queue);
+asio::awaitable<bool> has_schedule_queue(control_channel& control,
+                                         const stats::queue_status& status) {
+    const std::string name = schedule_queue_of(status.queue);
     if (name.size() > short_string_size_max)
         co_return false;
     try {
-        const side_channel on(by);
-        co_await read_queue_counts(on, name);
-        const broker_version version = co_await by.version();
-        const std::string difference = co_await declare_schedule_queue(by, of.queue, version);
+        const side_channel channel(control);
+        co_await read_queue_counts(channel, name);
+        const broker_version version = co_await control.version();
+        const std::string difference =
+            co_await declare_schedule_queue(control, status.queue, version);
         const bool is_ours = difference.empty();
         co_return is_ours;
-    } catch (const error& why) {
-        if (!is_out_of_reach(why, name, by))
+    } catch (const error& fault) {
+        if (!is_out_of_reach(fault, name, control))
             throw;
     }
     co_return false;
 }
 
 /// A limit also shows workers that have no roll call, or that serve other queues.
-asio::awaitable<void> find_limit(control_channel& by, limit_queues limit,
+asio::awaitable<void> find_limit(control_channel& control, limit_queues limit,
                                  const std::set<std::string>& candidates, state_queues& out) {
-    const side_channel on(by);
+    const side_channel channel(control);
     const std::vector<planned_queue> planned = limit.all();
     std::vector<std::string> found;
     for (const planned_queue& each : planned) {
         if (!candidates.contains(each.name()))
             continue;
         try {
-            const queue_counts counts = co_await read_queue_counts(on, each.name());
-            const std::string difference = co_await declare(by, each);
+            const queue_counts counts = co_await read_queue_counts(channel, each.name());
+            const std::string difference = co_await declare(control, each);
             if (!difference.empty())
                 continue;
             if (counts.consumers > 0) {
@@ -54,12 +57,12 @@ asio::awaitable<void> find_limit(control_channel& by, limit_queues limit,
                 co_return;
             }
             found.push_back(each.name());
-        } catch (const error& why) {
-            if (!is_out_of_reach(why, each.name(), by))
+        } catch (const error& fault) {
+            if (!is_out_of_reach(fault, each.name(), control))
                 throw;
         }
     }
-    out.of_limits.insert(out.of_limits.end(), found.begin(), found.end());
+    out.limit_queue_names.insert(out.limit_queue_names.end(), found.begin(), found.end());
 }
 
 std::vector<limit_queues> limits_named(const std::string& queue) {
@@ -73,18 +76,18 @@ std::vector<limit_queues> limits_named(const std::string& queue) {
 } // namespace
 
 asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
-                                                const stats::queue_status& of) {
+                                                const stats::queue_status& status) {
     state_queues result;
-    if (of.problem && of.state != stats::queue_state::missing)
+    if (status.problem && status.state != stats::queue_state::missing)
         co_return result;
-    const std::vector<limit_queues> limits = limits_named(of.queue);
-    std::set<std::string> candidates{schedule_queue_of(of.queue)};
+    const std::vector<limit_queues> limits = limits_named(status.queue);
+    std::set<std::string> candidates{schedule_queue_of(status.queue)};
     for (const limit_queues& limit : limits)
         for (const planned_queue& each : limit.all())
             candidates.insert(each.name());
     candidates = co_await reader.drop_missing(candidates);
-    if (candidates.contains(schedule_queue_of(of.queue)))
-        result.has_schedule = co_await has_schedule_queue(reader.connection(), of);
+    if (candidates.contains(schedule_queue_of(status.queue)))
+        result.has_schedule = co_await has_schedule_queue(reader.connection(), status);
     for (const limit_queues& each : limits)
         co_await find_limit(reader.connection(), each, candidates, result);
     co_return result;

@@ -10,12 +10,12 @@ namespace taskwire::tools::admin {
 /// The queues that hold the state of a work queue's schedules and shared limits.
 struct state_queues {
     bool has_schedule = false;
-    std::vector<std::string> of_limits;
+    std::vector<std::string> limit_queue_names;
     std::vector<std::string> limits_in_use;
 };
 
 /// Leaves out those that the user may not delete, or that only have the same name.
 asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
-                                                const stats::queue_status& of);
+                                                const stats::queue_status& status);
 
 } // namespace taskwire::tools::admin

@@ -50,13 +50,13 @@ std::vector<std::string> occupied_retry_queues(const stats::queue_status& found)
 /// *Lifetimes*: what it gets by reference is borrowed.
 class mover {
   public:
-    mover(session& run, const move_options& options, move_target& target)
-        : session_(run),
+    mover(session& session, const move_options& options, move_target& target)
+        : session_(session),
           options_(options),
           from_(options.from),
           target_(target),
           search_(options.selection),
-          reader_(run.pool(), options.reader) {}
+          reader_(session.pool(), options.reader) {}
 
     asio::awaitable<int> move() {
         std::optional<queue_type> new_type;
@@ -192,8 +192,8 @@ class mover {
     }
 
     asio::awaitable<void> publish(std::shared_ptr<browse::read_task> task) {
-        control_channel& by = target_.outlet();
-        co_await by.ready();
+        control_channel& outlet = target_.outlet();
+        co_await outlet.ready();
         spec::basic::properties properties = task->message.properties();
         table headers(task->message.headers());
         // The broker would route a task to its CC queues again, and has added the counts itself.
@@ -205,7 +205,7 @@ class mover {
             properties.expiration.reset();
             headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
         }
-        if (properties.user_id.value_or(by.login()) != by.login()) {
+        if (properties.user_id.value_or(outlet.login()) != outlet.login()) {
             properties.user_id.reset();
             session_.log().warning_once("removing the user_id of tasks that another user has "
                                         "published, because the broker would reject it");
@@ -215,13 +215,15 @@ class mover {
         properties.headers = annotated.view();
         const std::string_view body = task->message.body();
         if (wire::measure(properties).size > browse::small_properties_size_max) {
-            const publish_outcome outcome = co_await by.publish(target_.name(), properties, body);
+            const publish_outcome outcome =
+                co_await outlet.publish(target_.name(), properties, body);
             if (outcome.code() != errc::header_exceeds_frame_max)
                 co_return on_outcome(*task, outcome);
             properties.headers = headers.view();
         }
-        by.publish(target_.name(), properties, body,
-                   [this, task](const publish_outcome& outcome) { on_outcome(*task, outcome); });
+        outlet.publish(
+            target_.name(), properties, body,
+            [this, task](const publish_outcome& outcome) { on_outcome(*task, outcome); });
     }
 
     void on_outcome(browse::read_task& task, const publish_outcome& outcome) {
@@ -264,11 +266,11 @@ class mover {
                 pass_->reader().acknowledge(each.where, [](settle_result) {});
     }
 
-    void stop(const advice& why) {
+    void stop(const advice& reason) {
         if (!options_.is_search()) // which must copy the rest too, to keep their order
             pass_->reader().stop();
         if (!problem_)
-            problem_ = why;
+            problem_ = reason;
     }
 
     asio::awaitable<void> report_remaining_tasks() {
@@ -281,19 +283,19 @@ class mover {
         } catch (const error& fault) {
             session_.log().detail(fault.what());
         }
-        const stats::queue_status& left = found.front();
+        const stats::queue_status& remaining = found.front();
         reporter& log = session_.log();
-        if (const std::string held = stats::describe_held_tasks(left); !held.empty())
+        if (const std::string held = stats::describe_held_tasks(remaining); !held.empty())
             log.warning(held);
         session_.report_unchecked(found);
-        if (!left.waiting)
+        if (!remaining.waiting)
             log.warning(fmt::format(
                 "cannot check whether delayed tasks or retries of '{}' stay behind", from_));
-        else if (*left.waiting > 0)
+        else if (*remaining.waiting > 0)
             log.warning(fmt::format("'{}' still has {} waiting for a retry or a delay; to take "
                                     "them along, run this with the same options:",
-                                    from_, stats::count_of(*left.waiting, "task")));
-        for (const auto& [queue, count] : left.retry_queues)
+                                    from_, stats::count_of(*remaining.waiting, "task")));
+        for (const auto& [queue, count] : remaining.retry_queues)
             if (count > 0)
                 log.plain("  taskwire move " + shell_operands({queue, target_.name()}));
     }
@@ -321,14 +323,15 @@ int run_move(const invocation& call) {
     if (!parsed)
         return to_int(exit_code::ok);
     const move_options& options = *parsed;
-    session run(call, options.shared);
+    session session(call, options.shared);
     std::optional<connection_pool> other_broker;
     if (options.has_target_broker())
-        other_broker.emplace(run.executor(), resolve(options.target, call.command, "--to-url"),
-                             options.target.url_file, run.log());
-    move_target target(run, other_broker ? *other_broker : run.pool(), options.to, options.checks);
-    mover tasks(run, options, target);
-    return run.run(tasks.move(), [&] { target.close(); });
+        other_broker.emplace(session.executor(), resolve(options.target, call.command, "--to-url"),
+                             options.target.url_file, session.log());
+    move_target target(session, other_broker ? *other_broker : session.pool(), options.to,
+                       options.checks);
+    mover tasks(session, options, target);
+    return session.run(tasks.move(), [&] { target.close(); });
 }
 
 } // namespace taskwire::tools::admin

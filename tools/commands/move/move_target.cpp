@@ -29,25 +29,25 @@ constexpr int length_read_count_max = 10;
 
 } // namespace
 
-move_target::move_target(session& run, connection_pool& pool, std::string queue,
+move_target::move_target(session& session, connection_pool& pool, std::string queue,
                          target_checks checks)
-    : session_(run),
+    : session_(session),
       queue_(std::move(queue)),
-      context_(make_advice_context(run.log().tool(), pool.broker(), queue_)),
-      by_(pool),
+      context_(make_advice_context(session.log().tool(), pool.broker(), queue_)),
+      control_(pool),
       outlet_(pool, purpose::copies),
       is_unchecked_(checks.are_skipped && !checks.stops_in_doubt),
       stops_in_doubt_(checks.stops_in_doubt) {
-    pool.on_blocked(purpose::copies, [&run](bool is_blocked, std::string_view reason) {
-        run.log().warning(describe_blocked(is_blocked, reason));
+    pool.on_blocked(purpose::copies, [&session](bool is_blocked, std::string_view reason) {
+        session.log().warning(describe_blocked(is_blocked, reason));
     });
 }
 
 asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, management::api* api,
                                         std::string source) {
-    if (!by_.pool().main())
-        co_await by_.pool().open_main();
-    co_await by_.ready();
+    if (!control_.pool().main())
+        co_await control_.pool().open_main();
+    co_await control_.ready();
     bool is_absent = false;
     try {
         co_await read_length();
@@ -60,30 +60,30 @@ asio::awaitable<void> move_target::open(std::optional<queue_type> new_type, mana
     }
     if (is_absent && new_type) {
         const planned_queue plan = plan_work_queue(queue_, *new_type, failed_queue_of(queue_));
-        co_await create_failed_queue(by_, failed_queue_of(queue_));
-        co_await declare(by_, plan);
+        co_await create_failed_queue(control_, failed_queue_of(queue_));
+        co_await declare(control_, plan);
     }
     bool are_limits_known = false;
     if (api != nullptr && !is_unchecked_)
         are_limits_known = co_await read_limits(*api, source);
     if (may_count_ && !is_unchecked_) {
         if (!are_limits_known)
-            co_await inspect(by_.pool().main());
-        co_await look_for_workers();
+            co_await inspect(control_.pool().main());
+        co_await check_for_workers();
     }
 }
 
 void move_target::close() {
-    by_.release();
-    if (&by_.pool() != &session_.pool())
-        by_.pool().close();
+    control_.release();
+    if (&control_.pool() != &session_.pool())
+        control_.pool().close();
 }
 
 asio::awaitable<bool> move_target::read_limits(management::api& api, std::string source) {
     const std::vector<management::queue_info> listed = co_await api.queues(queue_);
-    bool is_proven = co_await api.prove_identity(by_, queue_);
+    bool is_proven = co_await api.prove_identity(control_, queue_);
     if (!is_proven)
-        is_proven = co_await api.prove_identity(by_, source);
+        is_proven = co_await api.prove_identity(control_, source);
     if (!is_proven)
         session_.log().warning(
             fmt::format("checking '{}' without --api-url: the broker refused the "
@@ -116,10 +116,10 @@ asio::awaitable<bool> move_target::read_limits(management::api& api, std::string
     co_return true;
 }
 
-asio::awaitable<void> move_target::inspect(client on) {
+asio::awaitable<void> move_target::inspect(client main_client) {
     const planned_queue usual =
         plan_work_queue(queue_, queue_type::quorum, failed_queue_of(queue_));
-    const queue_inspection found = co_await inspect_queue(by_, usual);
+    const queue_inspection found = co_await inspect_queue(control_, usual);
     if (const auto overflow = found.arguments.find("x-overflow"))
         rejects_when_full_ = overflow->as_string().value_or("").starts_with("reject-publish");
     if (const auto limit = found.arguments.find("x-max-length"))
@@ -127,7 +127,7 @@ asio::awaitable<void> move_target::inspect(client on) {
     if (!found.may_be_stream)
         co_return;
     try {
-        const queue_kind kind = co_await read_queue_kind(on, queue_, by_.broker());
+        const queue_kind kind = co_await read_queue_kind(main_client, queue_, control_.broker());
         is_unchecked_ = kind == queue_kind::stream; // its count lags by seconds
     } catch (const error& fault) {
         if (!is_channel_error(fault))
@@ -203,11 +203,11 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
     const std::uint32_t expected = length_ + confirmed_count;
     std::uint32_t length = 0;
     wake_up pause(session_.executor());
-    for (int left = length_read_count_max; left > 0; --left) {
+    for (int reads_left = length_read_count_max; reads_left > 0; --reads_left) {
         length = co_await read_length();
         if (length >= expected)
             co_return std::nullopt;
-        co_await look_for_workers();
+        co_await check_for_workers();
         if (has_readers_)
             break;
         co_await pause.wait_for(length_pause);
@@ -234,23 +234,23 @@ asio::awaitable<std::optional<advice>> move_target::check_group(std::uint32_t co
 }
 
 asio::awaitable<std::uint32_t> move_target::read_length() {
-    const side_channel on(by_);
-    const queue_counts counts = co_await read_queue_counts(on, queue_);
+    const side_channel channel(control_);
+    const queue_counts counts = co_await read_queue_counts(channel, queue_);
     length_max_ = std::max(length_max_, counts.ready);
     has_readers_ = has_readers_ || counts.consumers > 0;
     co_return counts.ready;
 }
 
 /// Workers that poll are no consumers, but they have a queue for the roll call.
-asio::awaitable<void> move_target::look_for_workers() {
+asio::awaitable<void> move_target::check_for_workers() {
     if (has_readers_)
         co_return;
     try {
-        stats::roll_call_locator locator(by_);
+        stats::roll_call_locator locator(control_);
         const stats::roll_call_site site = co_await locator.locate(queue_);
         has_readers_ = site.is_in_use();
         if (has_readers_) {
-            const bool is_paused = co_await read_pause(by_, queue_);
+            const bool is_paused = co_await read_pause(control_, queue_);
             has_readers_ = !is_paused;
         }
     } catch (const error& fault) {

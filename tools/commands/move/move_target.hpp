@@ -27,7 +27,7 @@ struct target_checks {
 /// *Lifetimes*: the session is borrowed. *Errors*: throws taskwire::error and api_error.
 class move_target {
   public:
-    move_target(session& run, connection_pool& pool, std::string queue, target_checks checks);
+    move_target(session& session, connection_pool& pool, std::string queue, target_checks checks);
 
     /// Checks that the queue exists, or creates it if there is a `new_type`. `api` is that of its
     /// broker, or null; `source` is the queue that the tasks come from.
@@ -47,10 +47,10 @@ class move_target {
 
   private:
     asio::awaitable<std::uint32_t> read_length();
-    asio::awaitable<void> look_for_workers();
+    asio::awaitable<void> check_for_workers();
     /// Returns false if the API's facts cannot be relied on, or do not show the queue's room.
     asio::awaitable<bool> read_limits(management::api& api, std::string source);
-    asio::awaitable<void> inspect(client on);
+    asio::awaitable<void> inspect(client main_client);
     std::uint32_t room() const;
     /// Warns and ends the checks. Returns false if it must stop instead.
     bool accept_doubt();
@@ -59,7 +59,7 @@ class move_target {
     session& session_;
     std::string queue_;
     advice_context context_;
-    control_channel by_;                  // for questions, which an alarm would block on the outlet
+    control_channel control_;             // for questions, which an alarm would block on the outlet
     control_channel outlet_;              // for tasks
     std::uint32_t length_ = 0;            // before the group
     std::uint32_t length_max_ = 1;        // that it has held; every queue holds one task

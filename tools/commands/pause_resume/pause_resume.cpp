@@ -86,14 +86,14 @@ void report_change(reporter& log, const stats::queue_status& after, bool pauses)
 /// For a queue whose roll call is impossible or may miss workers, as at a limit on connections or
 /// after a node has crashed. Its workers read the marker when they declare the queue of the roll
 /// call again.
-asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& by,
+asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& control,
                                                  const stats::queue_status& sample) {
     const std::string& queue = sample.queue;
     const bool is_silent = sample.coverage == stats::roll_call_coverage::unknown;
     const std::string address = is_silent ? roll_call_queue_of(queue) : sample.roll_call_queue;
     const spec::queue::delete_ request{.queue = address};
     try {
-        co_await by.request(request);
+        co_await control.request(request);
     } catch (const error& fault) {
         log.warning(
             fmt::format("cannot notify the workers of '{}', so they follow within a minute: {}",
@@ -102,18 +102,18 @@ asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel&
 }
 
 /// The second roll call is the announcement.
-asio::awaitable<int> change_pause(session& run, stats::status_reader& reader,
+asio::awaitable<int> change_pause(session& session, stats::status_reader& reader,
                                   std::vector<std::string> names, bool pauses) {
     const std::vector<stats::queue_status> before = co_await reader.read(names);
     const bool is_typo = std::ranges::any_of(before, [](const stats::queue_status& each) {
         return each.state == stats::queue_state::missing && each.is_paused != true;
     });
     if (is_typo) {
-        const int exit_status = run.report_problems(before);
-        run.log().plain("no queue was changed", true);
+        const int exit_status = session.report_problems(before);
+        session.log().plain("no queue was changed", true);
         co_return exit_status;
     }
-    run.start_change(fmt::format(
+    session.start_change(fmt::format(
         "the {} may still take effect; run the command again, or check with taskwire status",
         pauses ? "pause" : "resume"));
     for (const std::string& each : names)
@@ -121,9 +121,9 @@ asio::awaitable<int> change_pause(session& run, stats::status_reader& reader,
     reader.refresh();
     const std::vector<stats::queue_status> after = co_await reader.read(names);
     for (const stats::queue_status& each : after) {
-        report_change(run.log(), each, pauses);
+        report_change(session.log(), each, pauses);
         if (!each.silent_workers)
-            co_await announce_without_roll_call(run.log(), reader.connection(), each);
+            co_await announce_without_roll_call(session.log(), reader.connection(), each);
     }
     co_return to_int(exit_code::ok);
 }
@@ -133,9 +133,9 @@ int run_change(const invocation& call, bool pauses) {
     const auto queues = parse_queues(call, table_of(options, pauses), options.shared, 1, true);
     if (!queues)
         return to_int(exit_code::ok);
-    session run(call, options.shared);
-    stats::status_reader reader(run.pool(), options.reader);
-    return run.run(change_pause(run, reader, *queues, pauses));
+    session session(call, options.shared);
+    stats::status_reader reader(session.pool(), options.reader);
+    return session.run(change_pause(session, reader, *queues, pauses));
 }
 
 } // namespace

@@ -107,8 +107,8 @@ bool would_gain_crashes(const delivery& task) {
     return marks.noted > 0 || (marks.is_redelivered && marks.counted);
 }
 
-void choose_way_back(reporter& log, bool copies, const source_queue& source,
-                     browse::pass_plan& plan) {
+void choose_return_mode(reporter& log, bool copies, const source_queue& source,
+                        browse::pass_plan& plan) {
     if (source.is_requeue_free && !copies) {
         if (!source.is_classic) // there, even the first requeue looks like a crash
             plan.keeping.needs_copy = would_gain_crashes;
@@ -145,12 +145,12 @@ void choose_way_back(reporter& log, bool copies, const source_queue& source,
 /// *Lifetimes*: what it gets by reference is borrowed.
 class peeker {
   public:
-    peeker(session& run, const peek_options& options, const task_selection& selection,
+    peeker(session& session, const peek_options& options, const task_selection& selection,
            std::string queue)
-        : session_(run),
+        : session_(session),
           options_(options),
           queue_(std::move(queue)),
-          pass_(run.pool(), run.log()),
+          pass_(session.pool(), session.log()),
           selection_(selection),
           search_(selection),
           is_search_(!selection.is_everything()) {}
@@ -175,7 +175,8 @@ class peeker {
             return {};
         if (copied >= ready_count())
             return "; all were copied in order, which restarts any TTL (see --quick)";
-        return fmt::format("; {} moved to the end of the queue{}", grouped(copied), why_reordered_);
+        return fmt::format("; {} moved to the end of the queue{}", grouped(copied),
+                           reorder_reason_);
     }
 
     /// Returns the exit status.
@@ -197,14 +198,14 @@ class peeker {
     }
 
   private:
-    enum class way_back { each_alone, undecided, copy_all };
+    enum class return_mode { each_alone, undecided, copy_all };
 
     std::uint64_t ready_count() {
         return std::max<std::uint64_t>(pass_.reader().count().value_or(0), result_.count());
     }
 
     void adapt(const source_queue& source, browse::pass_plan& plan) {
-        choose_way_back(session_.log(), options_.copies, source, plan);
+        choose_return_mode(session_.log(), options_.copies, source, plan);
         if (is_search_) {
             plan_search(pass_, plan);
         } else if (source.is_ours && plan.keeping.copy != nullptr && !options_.is_quick) {
@@ -219,30 +220,30 @@ class peeker {
         if (can_keep_order && ready_count() > options_.count)
             can_keep_order = co_await is_queue_idle(pass_.copies(), queue_);
         if (can_keep_order)
-            way_ = way_back::undecided;
+            return_mode_ = return_mode::undecided;
         else if (ready_count() > ordered_count_max)
-            why_reordered_ =
+            reorder_reason_ =
                 fmt::format(", because it has more than {}", grouped(ordered_count_max));
         else
-            why_reordered_ = ", because it is not idle";
+            reorder_reason_ = ", because it is not idle";
         const bool is_approved = co_await approve();
         co_return is_approved;
     }
 
     bool needs_copy(const delivery& task) const {
-        return way_ == way_back::copy_all || needs_copy_ == nullptr || needs_copy_(task);
+        return return_mode_ == return_mode::copy_all || needs_copy_ == nullptr || needs_copy_(task);
     }
 
     asio::awaitable<void> visit(browse::read_task task) {
         if (search_.check(task.message) && result_.count() < options_.count)
             result_.add(task.message, options_.is_json);
         held_.push_back(std::move(task));
-        if (way_ != way_back::undecided || held_.size() == options_.count)
+        if (return_mode_ != return_mode::undecided || held_.size() == options_.count)
             co_await release_held();
     }
 
     /// The tasks that are held are the sample for the whole queue.
-    void decide_way_back() {
+    void decide_return_mode() {
         bool is_copy_needed = false;
         bool has_ttl = has_queue_ttl_;
         std::uint64_t bytes = 0;
@@ -251,23 +252,24 @@ class peeker {
             has_ttl |= each.message.properties().expiration.has_value();
             bytes += each.message.size();
         }
-        way_ = way_back::each_alone;
+        return_mode_ = return_mode::each_alone;
         if (!is_copy_needed)
             return;
         if (has_ttl) {
-            why_reordered_ = " as with --quick, because copying the others would restart their TTL";
+            reorder_reason_ =
+                " as with --quick, because copying the others would restart their TTL";
         } else if (bytes / held_.size() * ready_count() > ordered_bytes_max) {
-            why_reordered_ = fmt::format(" as with --quick, because it seems to hold more than {}",
-                                         format_size(ordered_bytes_max));
+            reorder_reason_ = fmt::format(" as with --quick, because it seems to hold more than {}",
+                                          format_size(ordered_bytes_max));
         } else {
-            way_ = way_back::copy_all;
+            return_mode_ = return_mode::copy_all;
             pass_.reader().read_all_in_parts();
         }
     }
 
     asio::awaitable<void> release_held() {
-        if (way_ == way_back::undecided)
-            decide_way_back();
+        if (return_mode_ == return_mode::undecided)
+            decide_return_mode();
         for (browse::read_task& each : std::exchange(held_, {}))
             if (needs_copy(each.message))
                 pass_.keep(std::move(each));
@@ -284,9 +286,9 @@ class peeker {
     task_search search_;
     peek_result result_;
     std::vector<browse::read_task> held_;
-    std::string why_reordered_;
+    std::string reorder_reason_;
     bool (*needs_copy_)(const delivery&) = nullptr; // null: the pass decides
-    way_back way_ = way_back::each_alone;
+    return_mode return_mode_ = return_mode::each_alone;
     bool is_search_;
     bool has_queue_ttl_ = false;
 };
@@ -302,12 +304,12 @@ int run_peek(const invocation& call) {
     const task_selection selection = make_selection(options.selected);
     if (!selection.is_everything())
         warn_if_typed(line, {"--quick"}, "with a selection", options.shared.warnings);
-    session run(call, options.shared);
-    peeker tasks(run, options, selection, queues->front());
-    const int exit_status = run.run(tasks.read());
+    session session(call, options.shared);
+    peeker tasks(session, options, selection, queues->front());
+    const int exit_status = session.run(tasks.read());
     const peek_result& result = tasks.result();
     if (tasks.was_interrupted())
-        run.log().warning("interrupted" + tasks.describe_copies());
+        session.log().warning("interrupted" + tasks.describe_copies());
     else if (exit_status != 0)
         return exit_status;
     const terminal out = examine_terminal(STDOUT_FILENO, options.shared.color);

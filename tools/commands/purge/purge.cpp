@@ -64,59 +64,62 @@ std::string spell_selection(const purge_options& options, stats::count ready, st
                        parts.size() > 1 ? " and " : "", parts.back());
 }
 
-asio::awaitable<std::uint64_t> purge_queues(control_channel& by, std::vector<std::string> queues) {
+asio::awaitable<std::uint64_t> purge_queues(control_channel& control,
+                                            std::vector<std::string> queues) {
     std::uint64_t count = 0;
     for (const std::string& each : queues) {
-        const spec::queue::purge order{.queue = each};
-        const auto answer = co_await by.request(order);
+        const spec::queue::purge request{.queue = each};
+        const auto answer = co_await control.request(request);
         count += answer->message_count;
     }
     co_return count;
 }
 
-asio::awaitable<void> purge(session& run, stats::status_reader& reader,
+asio::awaitable<void> purge(session& session, stats::status_reader& reader,
                             const purge_options& options, std::vector<std::string> names) {
     const std::vector<stats::queue_status> found = co_await reader.read(names);
-    const stats::queue_status& of = found.front();
-    if (of.problem)
-        throw advice_error(*of.problem);
-    if ((options.takes_waiting && !of.waiting) || (options.takes_failed && !of.failed))
-        throw advice_error({fmt::format("nothing was deleted: {}", fmt::join(of.notes, "; ")), {}});
+    const stats::queue_status& status = found.front();
+    if (status.problem)
+        throw advice_error(*status.problem);
+    if ((options.takes_waiting && !status.waiting) || (options.takes_failed && !status.failed))
+        throw advice_error(
+            {fmt::format("nothing was deleted: {}", fmt::join(status.notes, "; ")), {}});
     if (!options.is_confirmed) {
-        const std::string question =
-            fmt::format("{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
-                        spell_selection(options, of.ready, of.waiting, of.failed), of.queue);
-        co_await run.require_confirmation(question, "nothing was deleted");
+        const std::string question = fmt::format(
+            "{}\ndelete the {} tasks of '{}'?", stats::render_text(found),
+            spell_selection(options, status.ready, status.waiting, status.failed), status.queue);
+        co_await session.require_confirmation(question, "nothing was deleted");
     }
-    run.start_change("the tasks may still be deleted; check with taskwire status");
+    session.start_change("the tasks may still be deleted; check with taskwire status");
     // In the order in which tasks move, so that none escapes.
     std::vector<std::string> retry_queues;
     std::vector<std::string> failed_queues;
     if (options.takes_waiting)
-        for (const auto& [name, count] : of.retry_queues)
+        for (const auto& [name, count] : status.retry_queues)
             retry_queues.push_back(name);
     if (!options.takes_ready)
         names.clear();
-    if (options.takes_failed && of.failed != 0U)
-        failed_queues.push_back(reader.failed_queue_for(of.queue));
+    if (options.takes_failed && status.failed != 0U)
+        failed_queues.push_back(reader.failed_queue_for(status.queue));
     const std::uint64_t waiting = co_await purge_queues(reader.connection(), retry_queues);
     const std::uint64_t ready = co_await purge_queues(reader.connection(), names);
     const std::uint64_t failed = co_await purge_queues(reader.connection(), failed_queues);
-    run.log().plain(
+    session.log().plain(
         fmt::format("deleted {} tasks", spell_selection(options, ready, waiting, failed)));
     if (options.takes_waiting && options.is_confirmed)
-        run.report_unchecked(found);
-    if (const std::string held = stats::describe_held_tasks(of);
+        session.report_unchecked(found);
+    if (const std::string held = stats::describe_held_tasks(status);
         options.takes_ready && !held.empty())
-        run.log().warning(held);
-    if (!options.takes_ready && of.ready > 0U)
-        run.log().important_warning(
-            fmt::format("'{}' still has {}; --ready deletes those too", of.queue,
-                        stats::count_of(of.ready.value_or(0), "ready task")));
-    if (!options.takes_waiting && of.waiting.value_or(0) > 0)
-        run.log().info(fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
-                                   "deletes those too",
-                                   of.queue, stats::count_of(of.waiting.value_or(0), "task")));
+        session.log().warning(held);
+    if (!options.takes_ready && status.ready > 0U)
+        session.log().important_warning(
+            fmt::format("'{}' still has {}; --ready deletes those too", status.queue,
+                        stats::count_of(status.ready.value_or(0), "ready task")));
+    if (!options.takes_waiting && status.waiting.value_or(0) > 0)
+        session.log().info(
+            fmt::format("'{}' still has {} waiting for a retry or a delay; --waiting "
+                        "deletes those too",
+                        status.queue, stats::count_of(status.waiting.value_or(0), "task")));
 }
 
 } // namespace
@@ -139,10 +142,10 @@ int run_purge(const invocation& call) {
                       options.shared.warnings);
     if (!options.is_confirmed && ::isatty(STDIN_FILENO) == 0)
         throw usage_error("purge needs --yes when stdin is not a terminal");
-    session run(call, options.shared);
+    session session(call, options.shared);
     options.reader.tries_round_delays = options.takes_waiting;
-    stats::status_reader reader(run.pool(), options.reader);
-    return run.run(purge(run, reader, options, *queues));
+    stats::status_reader reader(session.pool(), options.reader);
+    return session.run(purge(session, reader, options, *queues));
 }
 
 command_table purge_table() {

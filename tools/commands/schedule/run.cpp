@@ -21,10 +21,10 @@ namespace {
 /// Prints the runs of all entries in the order of their times, and returns the exit status.
 int print_next_runs(const schedule_options& options, std::uint64_t count) {
     constexpr instant calendar_end = std::chrono::sys_days{std::chrono::year{10'000} / 1 / 1};
-    const instant from = options.from.value_or(current_time());
+    const instant start = options.from.value_or(current_time());
     std::set<std::pair<instant, const entry*>> upcoming;
     for (const entry& each : options.entries)
-        upcoming.emplace(each.when.next(from), &each);
+        upcoming.emplace(each.when.next(start), &each);
     for (; count > 0 && !upcoming.empty() && upcoming.begin()->first < calendar_end; --count) {
         const auto [time, source] = *upcoming.begin();
         std::string line = format_utc(time) + "  " + source->when.local.format(time);
@@ -51,17 +51,17 @@ int run(const invocation& call) {
         std::fputs(text->c_str(), stdout);
         return to_int(exit_code::ok);
     }
-    const connect_options to =
+    const connect_options broker =
         options.next_count ? connect_options{} : resolve(options.shared, "taskwire schedule");
     const reporter::formatter log_format = options.logs_json ? message_json : nullptr;
     if (options.shows_status) {
-        admin::session session(call, options.shared, to, log_format);
+        admin::session session(call, options.shared, broker, log_format);
         return print_status(session, options);
     }
-    console out(call.tool, options.shared, to, log_format);
+    console out(call.tool, options.shared, broker, log_format);
     if (options.next_count)
         return print_next_runs(options, *options.next_count);
-    return driver(out.io, options, to, out.says).run();
+    return driver(out.io, options, broker, out.says).run();
 }
 
 } // namespace taskwire::tools::schedule

@@ -25,9 +25,9 @@ struct entry_status {
     std::optional<instant> next_run = {}; // in the past while it is due
 };
 
-entry_status status_of(const entry& source, history& shared, instant now,
+entry_status status_of(const entry& source, history& queue_history, instant now,
                        std::chrono::milliseconds grace) {
-    const entry_history past(shared, source, now);
+    const entry_history past(queue_history, source, now);
     entry_status result{"unscheduled", past.last_run()};
     const instant next = source.when.next(past.is_scheduled() ? past.end().value_or(now) : now);
     if (next != instant::max())
@@ -77,7 +77,7 @@ class status_check {
 
   private:
     asio::awaitable<void> read_queue(std::string queue);
-    void fail(const advice& why);
+    void fail(const advice& reason);
     void give_up(const std::string& problem);
 
     admin::session& session_;
@@ -103,8 +103,8 @@ asio::awaitable<void> status_check::read() {
         for (const std::string& queue : queues)
             if (!has_given_up_ && !pool_.main().reason())
                 co_await read_queue(queue);
-    } catch (const error& why) {
-        fail(advise(why, session_.context({})));
+    } catch (const error& fault) {
+        fail(advise(fault, session_.context({})));
     }
     deadline_.cancel();
 }
@@ -117,33 +117,34 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
     });
     turn reader(pool_.main(), publisher_, queue);
     try {
-        history shared;
+        history queue_history;
         const bool has_state = co_await reader.find_state_queue();
         if (has_state) {
-            shared = co_await reader.acquire(turn_wait_max);
+            queue_history = co_await reader.acquire(turn_wait_max);
             if (!clock_offset_) {
                 const std::optional<clock_reading> reading = co_await reader.read_clock();
                 clock_offset_ = reading ? clock_offset(*reading, {}) : std::chrono::seconds{};
             }
-            co_await reader.release(shared); // a requeue would count towards a delivery limit
+            co_await reader.release(
+                queue_history); // a requeue would count towards a delivery limit
         }
         const instant now = current_time() + clock_offset_.value_or(std::chrono::seconds{});
         for (const entry& each : options_.entries)
             if (each.queue == queue)
-                statuses_[each.key] = status_of(each, shared, now, options_.grace);
+                statuses_[each.key] = status_of(each, queue_history, now, options_.grace);
     } catch (const turn_error& failed) {
         fail(failed.why);
-    } catch (const error& why) {
-        fail(advise(why, session_.context(reader.state_queue())));
+    } catch (const error& fault) {
+        fail(advise(fault, session_.context(reader.state_queue())));
     }
     co_await reader.close();
 }
 
-void status_check::fail(const advice& why) {
+void status_check::fail(const advice& reason) {
     if (has_given_up_)
         return;
-    session_.fail(why);
-    status_ = std::max(status_, why.code);
+    session_.fail(reason);
+    status_ = std::max(status_, reason.code);
 }
 
 void status_check::give_up(const std::string& problem) {

@@ -42,7 +42,7 @@ command_table table_of(status_options& out) {
     return table;
 }
 
-asio::awaitable<int> show_status(session& run, stats::status_reader& reader,
+asio::awaitable<int> show_status(session& session, stats::status_reader& reader,
                                  std::vector<std::string> names, bool is_json) {
     const std::vector<stats::queue_status> queues = co_await reader.read(names);
     std::string text = is_json ? "" : stats::render_text(queues);
@@ -51,11 +51,11 @@ asio::awaitable<int> show_status(session& run, stats::status_reader& reader,
             break;
         text += stats::render_json(each);
         for (const std::string& note : each.notes)
-            run.log().warning(note);
+            session.log().warning(note);
     }
     if (!print(text))
         co_return exit_by_signal(SIGPIPE);
-    co_return names.empty() ? to_int(exit_code::ok) : run.report_problems(queues);
+    co_return names.empty() ? to_int(exit_code::ok) : session.report_problems(queues);
 }
 
 } // namespace
@@ -66,9 +66,9 @@ int run_status(const invocation& call) {
     if (!queues)
         return to_int(exit_code::ok);
     require_queue_or_api(*queues, options.reader);
-    session run(call, options.shared);
-    stats::status_reader reader(run.pool(), options.reader);
-    return run.run(show_status(run, reader, *queues, options.is_json));
+    session session(call, options.shared);
+    stats::status_reader reader(session.pool(), options.reader);
+    return session.run(show_status(session, reader, *queues, options.is_json));
 }
 
 command_table status_table() {

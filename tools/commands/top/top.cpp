@@ -55,14 +55,14 @@ command_table table_of(top_options& out) {
 /// *Lifetimes*: what it gets by reference is borrowed.
 class live_view {
   public:
-    live_view(session& run, const top_options& options, std::vector<std::string> queues)
-        : session_(run),
+    live_view(session& session, const top_options& options, std::vector<std::string> queues)
+        : session_(session),
           options_(options),
           queues_(std::move(queues)),
-          reader_(run.pool(), options.reader),
-          signals_(run.executor()),
-          next_sample_(run.executor()) {
-        state_.broker = run.context({}).hosts;
+          reader_(session.pool(), options.reader),
+          signals_(session.executor()),
+          next_sample_(session.executor()) {
+        state_.broker = session.context({}).hosts;
     }
 
     /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
@@ -161,9 +161,9 @@ int run_top(const invocation& call) {
     if (!queues)
         return to_int(exit_code::ok);
     require_queue_or_api(*queues, options.reader);
-    session run(call, options.shared);
-    live_view view(run, options, *queues);
-    return run.run(view.watch(), [&] { view.stop(); });
+    session session(call, options.shared);
+    live_view view(session, options, *queues);
+    return session.run(view.watch(), [&] { view.stop(); });
 }
 
 command_table top_table() {

@@ -38,16 +38,19 @@ class canvas {
     std::size_t width() const { return size_.width; }
     std::size_t room() const { return size_.height - lines_.size(); }
 
-    std::string painted(std::string text, std::string_view how, std::size_t width_max) const {
+    std::string painted(std::string text, std::string_view text_style,
+                        std::size_t width_max) const {
         cut_to_width(text, width_max);
-        return has_color_ && !how.empty() ? fmt::format("\x1b[{}m{}\x1b[0m", how, text) : text;
+        return has_color_ && !text_style.empty()
+                   ? fmt::format("\x1b[{}m{}\x1b[0m", text_style, text)
+                   : text;
     }
     void add_painted(std::string line) {
         if (room() > 0)
             lines_.push_back(std::move(line));
     }
-    void add(std::string text = {}, std::string_view how = style::plain) {
-        add_painted(painted(std::move(text), how, size_.width));
+    void add(std::string text = {}, std::string_view text_style = style::plain) {
+        add_painted(painted(std::move(text), text_style, size_.width));
     }
     /// After a blank line. The first line is the headings.
     void add_table(std::vector<std::string> lines, std::size_t height_max) {
@@ -78,19 +81,20 @@ std::string spell_rate(std::optional<double> per_s) {
     return per_s ? format_rate(*per_s) : "?";
 }
 
-std::string spell_time_left(const trend& of) {
-    const auto left = of.time_until_empty();
+std::string spell_time_left(const trend& queue_trend) {
+    const auto left = queue_trend.time_until_empty();
     return left ? format_duration(*left) : "-";
 }
 
 /// Greater for a queue that needs attention more urgently.
-auto trouble_of(const queue_status& of) {
-    const bool is_unserved = of.ready > 0U && of.consumers == 0U && of.workers.empty();
+auto trouble_of(const queue_status& queue) {
+    const bool is_unserved = queue.ready > 0U && queue.consumers == 0U && queue.workers.empty();
     const bool has_sick_worker =
-        of.silent_workers > 0U ||
-        std::ranges::any_of(of.workers, [](const auto& each) { return !each.not_ready.empty(); });
-    return std::tuple(of.state != queue_state::available, of.is_paused == true, has_sick_worker,
-                      of.failed > 0U, is_unserved, of.ready > 0U);
+        queue.silent_workers > 0U || std::ranges::any_of(queue.workers, [](const auto& each) {
+            return !each.not_ready.empty();
+        });
+    return std::tuple(queue.state != queue_state::available, queue.is_paused == true,
+                      has_sick_worker, queue.failed > 0U, is_unserved, queue.ready > 0U);
 }
 
 /// Drops columns from the right, and then shortens the names, so that the state stays visible.
@@ -117,24 +121,25 @@ std::vector<std::string> fit_queue_rows(std::vector<text_row> rows, std::size_t 
 std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     constexpr std::ptrdiff_t workers_column = 5;
     std::vector<text_row> rows = queue_rows(state.queues);
-    for (std::size_t at = 0; at < rows.size(); ++at) {
-        const trend* const of = at == 0 ? nullptr : &state.trends[at - 1];
-        const text_row rates = of == nullptr
-                                   ? text_row{"IN", "OUT", "EMPTY IN"}
-                                   : text_row{spell_rate(of->rate_in()), spell_rate(of->rate_out()),
-                                              spell_time_left(*of)};
-        rows[at].insert(rows[at].erase(rows[at].begin() + workers_column), rates.begin(),
-                        rates.end());
+    for (std::size_t index = 0; index < rows.size(); ++index) {
+        const trend* const queue_trend = index == 0 ? nullptr : &state.trends[index - 1];
+        const text_row rates =
+            queue_trend == nullptr
+                ? text_row{"IN", "OUT", "EMPTY IN"}
+                : text_row{spell_rate(queue_trend->rate_in()), spell_rate(queue_trend->rate_out()),
+                           spell_time_left(*queue_trend)};
+        rows[index].insert(rows[index].erase(rows[index].begin() + workers_column), rates.begin(),
+                           rates.end());
     }
     std::vector<std::size_t> order(state.queues.size());
     std::iota(order.begin(), order.end(), 0);
     if (rows.size() >= room.height)
-        std::ranges::sort(order, std::greater{}, [&](std::size_t at) {
-            return std::pair(trouble_of(state.queues[at]), order.size() - at);
+        std::ranges::sort(order, std::greater{}, [&](std::size_t index) {
+            return std::pair(trouble_of(state.queues[index]), order.size() - index);
         });
     std::vector<text_row> sorted{rows.front()};
-    for (const std::size_t at : order)
-        sorted.push_back(std::move(rows[at + 1]));
+    for (const std::size_t index : order)
+        sorted.push_back(std::move(rows[index + 1]));
     return fit_queue_rows(std::move(sorted), room.width);
 }
 
@@ -204,16 +209,17 @@ struct chart {
     }
 };
 
-void add_charts(canvas& to, const std::string& queue, const trend& of, std::size_t height) {
-    const std::size_t width = (to.width() - chart_gap) / 2;
-    const chart depth(of.depths(), {width, height});
-    const chart throughput(of.throughputs(), {width, height});
+void add_charts(canvas& screen, const std::string& queue, const trend& queue_trend,
+                std::size_t height) {
+    const std::size_t width = (screen.width() - chart_gap) / 2;
+    const chart depth(queue_trend.depths(), {width, height});
+    const chart throughput(queue_trend.throughputs(), {width, height});
     const auto add_pair = [&](const std::string& left, std::string_view left_style,
                               const std::string& right, std::string_view right_style) {
-        to.add_painted(to.painted(fmt::format("{:{}}", left, width), left_style, width) +
-                       std::string(chart_gap, ' ') + to.painted(right, right_style, width));
+        screen.add_painted(screen.painted(fmt::format("{:{}}", left, width), left_style, width) +
+                           std::string(chart_gap, ' ') + screen.painted(right, right_style, width));
     };
-    to.add();
+    screen.add();
     add_pair(
         fmt::format("{}: ready, up to {}", queue, grouped(static_cast<std::uint64_t>(depth.top))),
         style::faint, fmt::format("{}: finished, up to {}", queue, spell_rate(throughput.top)),
@@ -244,8 +250,8 @@ std::vector<std::string> render_screen(const top_state& state, screen_size size,
     // The charts get up to half of the rest.
     const std::size_t share = screen.room() / 2 / std::max<std::size_t>(state.queues.size(), 1);
     if (share > chart_head_height && size.width >= chart_width_min)
-        for (std::size_t at = 0; at < state.queues.size(); ++at)
-            add_charts(screen, state.queues[at].queue, state.trends[at],
+        for (std::size_t index = 0; index < state.queues.size(); ++index)
+            add_charts(screen, state.queues[index].queue, state.trends[index],
                        std::min(share - chart_head_height, chart_height_max));
     const std::vector<std::string> tasks = task_lines(state.queues, size.width);
     const std::size_t task_height =
@@ -260,14 +266,14 @@ std::string render_plain(const top_state& state) {
         return fmt::format("{} {}\n", state.time, state.outage);
     const std::vector<text_row> rows = queue_rows(state.queues);
     std::string result;
-    for (std::size_t at = 0; at < state.queues.size(); ++at) {
-        const text_row& cells = rows[at + 1];
-        const trend& of = state.trends[at];
+    for (std::size_t index = 0; index < state.queues.size(); ++index) {
+        const text_row& cells = rows[index + 1];
+        const trend& queue_trend = state.trends[index];
         result += fmt::format("{} {}: {}; ready {}, running {}, waiting {}, failed {}, workers {}; "
                               "in {}, out {}, empty in {}\n",
                               state.time, cells[0], cells[6], cells[1], cells[2], cells[3],
-                              cells[4], cells[5], spell_rate(of.rate_in()),
-                              spell_rate(of.rate_out()), spell_time_left(of));
+                              cells[4], cells[5], spell_rate(queue_trend.rate_in()),
+                              spell_rate(queue_trend.rate_out()), spell_time_left(queue_trend));
     }
     return result;
 }

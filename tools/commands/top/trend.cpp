@@ -5,24 +5,25 @@
 
 namespace taskwire::tools::stats {
 
-void trend::add(const queue_status& now, time_point at) {
-    sample next{at, now.ready, {}, {}};
-    if (now.ready) {
-        next.unfinished = *now.ready + now.waiting.value_or(0) + now.sum(&worker_report::running) +
-                          now.sum(&worker_report::prefetched);
+void trend::add(const queue_status& status, time_point time) {
+    sample next{time, status.ready, {}, {}};
+    if (status.ready) {
+        next.unfinished = *status.ready + status.waiting.value_or(0) +
+                          status.sum(&worker_report::running) +
+                          status.sum(&worker_report::prefetched);
     }
     std::map<std::string, std::uint64_t> totals;
     std::uint64_t finished = 0;
-    for (const worker_report& each : now.workers) {
+    for (const worker_report& each : status.workers) {
         const std::uint64_t total = totals[each.id] = each.done + each.failed;
         if (const auto before = finished_by_worker_.find(each.id);
             before != finished_by_worker_.end())
             finished += total - std::min(total, before->second);
     }
     finished_by_worker_ = std::move(totals);
-    if (!samples_.empty() && now.total(&worker_report::done))
+    if (!samples_.empty() && status.total(&worker_report::done))
         next.finished = finished;
-    next.is_mid_task = next.finished == 0U && now.sum(&worker_report::running) > 0;
+    next.is_mid_task = next.finished == 0U && status.sum(&worker_report::running) > 0;
     samples_.push_back(next);
     if (samples_.size() > sample_count_max)
         samples_.pop_front();
@@ -30,9 +31,9 @@ void trend::add(const queue_status& now, time_point at) {
 
 std::size_t trend::first_recent(std::size_t last) const {
     std::vector<std::size_t> ends; // of the intervals that count, newest first
-    for (std::size_t at = last; at > 0 && ends.size() <= smoothing_count; --at)
-        if (!samples_[at].is_mid_task)
-            ends.push_back(at);
+    for (std::size_t index = last; index > 0 && ends.size() <= smoothing_count; --index)
+        if (!samples_[index].is_mid_task)
+            ends.push_back(index);
     if (ends.size() <= smoothing_count)
         return 0;
     const std::size_t span = ends.front() - ends.back();
@@ -43,7 +44,7 @@ std::size_t trend::first_recent(std::size_t last) const {
 }
 
 double trend::seconds_since(std::size_t index) const {
-    return std::chrono::duration<double>(samples_.back().at - samples_[index].at).count();
+    return std::chrono::duration<double>(samples_.back().time - samples_[index].time).count();
 }
 
 /// Over the recent intervals in which everybody has answered.
@@ -52,10 +53,10 @@ std::optional<double> trend::rate_out_at(std::size_t last) const {
         return std::nullopt;
     double finished = 0;
     std::chrono::duration<double> time{0};
-    for (std::size_t at = first_recent(last) + 1; at <= last; ++at) {
-        if (const count each = samples_[at].finished) {
+    for (std::size_t index = first_recent(last) + 1; index <= last; ++index) {
+        if (const count each = samples_[index].finished) {
             finished += static_cast<double>(*each);
-            time += samples_[at].at - samples_[at - 1].at;
+            time += samples_[index].time - samples_[index - 1].time;
         }
     }
     return time.count() > 0 ? std::optional(finished / time.count()) : std::nullopt;
@@ -102,8 +103,8 @@ std::vector<std::optional<double>> trend::depths() const {
 
 std::vector<std::optional<double>> trend::throughputs() const {
     std::vector<std::optional<double>> result(samples_.size());
-    for (std::size_t at = 0; at < samples_.size(); ++at)
-        result[at] = rate_out_at(at);
+    for (std::size_t index = 0; index < samples_.size(); ++index)
+        result[index] = rate_out_at(index);
     return result;
 }
 

@@ -21,7 +21,7 @@ class trend {
     /// Rates are averages over this many intervals, not counting those spent inside slow tasks.
     static constexpr std::size_t smoothing_count = 5;
 
-    void add(const queue_status& now, time_point at);
+    void add(const queue_status& status, time_point time);
 
     /// Tasks per second; empty if unknown.
     std::optional<double> rate_in() const;
@@ -35,7 +35,7 @@ class trend {
 
   private:
     struct sample {
-        time_point at;
+        time_point time;
         count ready;
         count unfinished;         // wherever they are
         count finished;           // since the sample before

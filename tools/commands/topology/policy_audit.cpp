@@ -209,10 +209,10 @@ policy_report audit_policies(const topology_options& options,
     const std::string safe_fix =
         command_to_set(safe, vhost.name) + "  # replaces all other user policies on these queues";
 
-    policy_set of_users = vhost.policies;
-    std::erase_if(of_users.policies, [](const policy& each) { return each.is_operator; });
+    policy_set user_policies = vhost.policies;
+    std::erase_if(user_policies.policies, [](const policy& each) { return each.is_operator; });
     std::map<std::string, cause> causes = find_causes(queues, vhost.policies);
-    add_masked(causes, find_causes(queues, of_users));
+    add_masked(causes, find_causes(queues, user_policies));
     add_masked(causes, remaining);
 
     policy_report report;

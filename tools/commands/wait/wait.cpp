@@ -86,13 +86,13 @@ std::string describe_progress(const std::vector<stats::queue_status>& queues) {
 /// *Lifetimes*: what it gets by reference is borrowed.
 class waiter {
   public:
-    waiter(session& run, const wait_options& options, std::vector<std::string> names)
-        : session_(run),
+    waiter(session& session, const wait_options& options, std::vector<std::string> names)
+        : session_(session),
           options_(options),
           names_(std::move(names)),
-          reader_(run.pool(), options.reader),
-          next_sample_(run.executor()),
-          deadline_(run.executor()) {}
+          reader_(session.pool(), options.reader),
+          next_sample_(session.executor()),
+          deadline_(session.executor()) {}
 
     asio::awaitable<int> wait() {
         start_deadline();
@@ -107,10 +107,10 @@ class waiter {
         }
         const std::string silence =
             reader_.api() ? "the broker or its management API has not answered yet" : "";
-        const advice late{"--timeout has passed, so the outcome is unknown",
-                          queues_.empty() ? silence : "last seen: " + describe_progress(queues_),
-                          exit_code::temporary};
-        co_return session_.fail(late);
+        const advice timeout{"--timeout has passed, so the outcome is unknown",
+                             queues_.empty() ? silence : "last seen: " + describe_progress(queues_),
+                             exit_code::temporary};
+        co_return session_.fail(timeout);
     }
 
     void stop() {
@@ -142,16 +142,16 @@ class waiter {
             await_hidden_tasks();
             show();
         } catch (const management::api_error& fault) {
-            if (!outlasts(fault.reason()))
+            if (!tolerates(fault.reason()))
                 throw;
         } catch (const error& fault) {
-            if (!outlasts(advise(fault, session_.context({}))))
+            if (!tolerates(advise(fault, session_.context({}))))
                 throw;
         }
     }
 
     /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
-    bool outlasts(const advice& outage) {
+    bool tolerates(const advice& outage) {
         completion_.reset();
         if (!is_stopped_ && !queues_.empty())
             session_.log().warning_once(outage.problem + "; still waiting");
@@ -172,22 +172,22 @@ class waiter {
     }
 
     void report_stall(const stats::queue_status& queue) {
-        const std::string why = stats::why_stalled(queue);
+        const std::string reason = stats::why_stalled(queue);
         const auto now = redrawn_line::clock::now();
-        if (why.empty())
+        if (reason.empty())
             stalled_since_.erase(queue.queue);
         else if (now >= stalled_since_.try_emplace(queue.queue, now).first->second + stall_time_min)
-            session_.log().warning_once(why);
+            session_.log().warning_once(reason);
     }
 
     void show() {
         reporter& log = session_.log();
         for (const stats::queue_status& each : queues_) {
             report_stall(each);
-            if (const std::string why = stats::why_uncertain(each);
-                !why.empty() && !each.is_mistaken())
+            if (const std::string reason = stats::why_uncertain(each);
+                !reason.empty() && !each.is_mistaken())
                 log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
-                                             each.queue, why));
+                                             each.queue, reason));
         }
         std::string line = describe_progress(queues_);
         cut_to_width(line, examine_terminal(STDERR_FILENO, options_.shared.color).width - 1);
@@ -233,13 +233,13 @@ int run_wait(const invocation& call) {
     const auto queues = parse_queues(call, table_of(options), options.shared, 1, true);
     if (!queues)
         return to_int(exit_code::ok);
-    session run(call, options.shared);
+    session session(call, options.shared);
     std::vector<std::string> distinct;
     for (const std::string& each : *queues)
         if (std::ranges::count(distinct, each) == 0)
             distinct.push_back(each);
-    waiter watch(run, options, distinct);
-    return run.run(watch.wait(), [&] { watch.stop(); });
+    waiter watch(session, options, distinct);
+    return session.run(watch.wait(), [&] { watch.stop(); });
 }
 
 command_table wait_table() {

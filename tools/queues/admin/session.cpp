@@ -58,27 +58,28 @@ void require_queue_or_api(const std::vector<std::string>& queues,
             "QUEUE is missing; to show all queues, give the management API with --api-url");
 }
 
-std::vector<option> with_reader_options(std::vector<option> own, stats::reader_options& out) {
-    own.push_back({"--within", takes::time(out.answer_time, parse_positive_duration),
-                   "How long to wait for workers to answer"});
-    own.push_back({"--retry",
-                   takes::parsed("TIMES", out.retries, parse_retry_delays,
-                                 spell_retry_delays(out.retries), {"none"}),
-                   "Retry delays that your workers use",
-                   "Workers that are running report their own."});
-    own.push_back({"--failed-queue", takes::text("NAME", out.failed_queue),
-                   "Name of the failed queue (default: QUEUE.failed)"});
-    return own;
+std::vector<option> with_reader_options(std::vector<option> options, stats::reader_options& out) {
+    options.push_back({"--within", takes::time(out.answer_time, parse_positive_duration),
+                       "How long to wait for workers to answer"});
+    options.push_back({"--retry",
+                       takes::parsed("TIMES", out.retries, parse_retry_delays,
+                                     spell_retry_delays(out.retries), {"none"}),
+                       "Retry delays that your workers use",
+                       "Workers that are running report their own."});
+    options.push_back({"--failed-queue", takes::text("NAME", out.failed_queue),
+                       "Name of the failed queue (default: QUEUE.failed)"});
+    return options;
 }
 
-std::vector<help_row> with_usual_statuses(std::vector<help_row> own) {
-    own.insert(own.end(), {{"64", "The command line or the configuration is invalid."},
-                           {"69", "The broker is unreachable, or a queue is unavailable."},
-                           {"77", "The broker refused the login or a permission."},
-                           {"78", "A queue is missing or unusable."}});
-    std::ranges::sort(own, {},
+std::vector<help_row> with_usual_statuses(std::vector<help_row> statuses) {
+    statuses.insert(statuses.end(),
+                    {{"64", "The command line or the configuration is invalid."},
+                     {"69", "The broker is unreachable, or a queue is unavailable."},
+                     {"77", "The broker refused the login or a permission."},
+                     {"78", "A queue is missing or unusable."}});
+    std::ranges::sort(statuses, {},
                       [](const help_row& each) { return std::pair(each.term.size(), each.term); });
-    return own;
+    return statuses;
 }
 
 session::session(const invocation& call, const shared_options& shared)
@@ -128,9 +129,9 @@ advice_context session::context(const std::string& queue) const {
     return make_advice_context(console_.says.tool(), broker_, queue);
 }
 
-int session::fail(const advice& what) {
-    log().error(what.problem, what.remedy);
-    return to_int(what.code);
+int session::fail(const advice& reason) {
+    log().error(reason.problem, reason.remedy);
+    return to_int(reason.code);
 }
 
 int session::report_problems(const std::vector<stats::queue_status>& queues) {

@@ -35,10 +35,10 @@ void require_queue_or_api(const std::vector<std::string>& queues,
                           const stats::reader_options& options);
 
 /// --retry, --failed-queue and --within.
-std::vector<option> with_reader_options(std::vector<option> own, stats::reader_options& out);
+std::vector<option> with_reader_options(std::vector<option> options, stats::reader_options& out);
 
 /// The exit statuses that they share, around their own.
-std::vector<help_row> with_usual_statuses(std::vector<help_row> own);
+std::vector<help_row> with_usual_statuses(std::vector<help_row> statuses);
 
 /// Ends a step of a command that has already printed the reason.
 struct reported_error : std::exception {
@@ -95,7 +95,7 @@ class session {
     reporter& log() { return console_.says; }
     advice_context context(const std::string& queue) const;
     /// Reports it, and returns its exit status.
-    int fail(const advice& what);
+    int fail(const advice& reason);
     /// Reports the queues that are not available; returns the exit status.
     int report_problems(const std::vector<stats::queue_status>& queues);
     /// Reports what their counts leave out, if anything.

@@ -26,21 +26,22 @@ message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
 }
 
 /// Other applications may call a queue QUEUE.failed, too, but they declare it differently.
-asio::awaitable<bool> is_our_failed_queue(control_channel& by, std::string name,
+asio::awaitable<bool> is_our_failed_queue(control_channel& control, std::string name,
                                           broker_version version) {
     std::optional<queue_counts> counts;
     try {
-        counts = co_await read_counts(by, name);
+        counts = co_await read_counts(control, name);
         if (!counts)
             co_return false;
         std::optional<planned_queue> plan = plan_failed_queue(name, version);
         for (; plan; plan = plan->former()) {
-            const std::string difference = co_await declare(by, *plan);
+            const std::string difference = co_await declare(control, *plan);
             if (difference.empty())
                 co_return true;
         }
     } catch (const error& fault) {
-        if (fault.code() == reply_code::internal_error && refusal_may_overflow(name, by.broker()))
+        if (fault.code() == reply_code::internal_error &&
+            refusal_may_overflow(name, control.broker()))
             co_return false;
         if (!is_channel_error(fault))
             throw;
@@ -67,13 +68,13 @@ std::string failed_queue_named_in(const table& arguments, const std::string& que
     return target && is_like_ours ? std::string(*target) : failed_queue_of(queue);
 }
 
-asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue,
+asio::awaitable<bool> is_used_by_taskwire(control_channel& control, std::string queue,
                                           std::string failed, broker_version version) {
-    const bool has_failed_queue = co_await is_our_failed_queue(by, failed, version);
+    const bool has_failed_queue = co_await is_our_failed_queue(control, failed, version);
     if (has_failed_queue)
         co_return true;
     try {
-        stats::roll_call_locator locator(by);
+        stats::roll_call_locator locator(control);
         const stats::roll_call_site site = co_await locator.locate(queue);
         co_return site.is_in_use();
     } catch (const error& fault) {
@@ -84,10 +85,11 @@ asio::awaitable<bool> is_used_by_taskwire(control_channel& by, std::string queue
 }
 
 /// *Errors*: throws advice_error if the queue must not be read.
-asio::awaitable<source_queue> examine_source(client on, control_channel& by, std::string queue) {
+asio::awaitable<source_queue> examine_source(client main_client, control_channel& control,
+                                             std::string queue) {
     std::optional<queue_counts> counts = queue_counts{};
     try {
-        counts = co_await read_counts(by, queue);
+        counts = co_await read_counts(control, queue);
     } catch (const error& fault) {
         if (fault.code() != reply_code::access_refused) // reading may be allowed all the same
             throw;
@@ -95,14 +97,14 @@ asio::awaitable<source_queue> examine_source(client on, control_channel& by, std
     if (!counts)
         throw advice_error(missing_queue(queue));
     const bool has_consumers = counts->consumers > 0;
-    const queue_kind kind = co_await read_queue_kind(on, queue, by.broker());
+    const queue_kind kind = co_await read_queue_kind(main_client, queue, control.broker());
     if (kind == queue_kind::stream)
         throw advice_error({fmt::format("'{}' is a stream", queue),
                             "tasks need a quorum or a classic queue", exit_code::configuration});
     const planned_queue usual = plan_work_queue(
         queue, kind == queue_kind::classic ? queue_type::classic : queue_type::quorum,
         failed_queue_of(queue));
-    const queue_inspection found = co_await inspect_queue(by, usual);
+    const queue_inspection found = co_await inspect_queue(control, usual);
     const queue_traits& traits = found.traits;
     if (traits.is_auto_delete && !has_consumers)
         throw advice_error(
@@ -111,16 +113,16 @@ asio::awaitable<source_queue> examine_source(client on, control_channel& by, std
     if (traits.has_single_active_consumer && has_consumers)
         throw advice_error({fmt::format("'{}' delivers only to its active consumer", queue),
                             "stop its consumers first", exit_code::temporary});
-    const table server = co_await on.server_properties();
+    const table server = co_await main_client.server_properties();
     const broker_version version = version_of(server);
     source_queue source{queue};
     source.is_classic = kind == queue_kind::classic || !traits.may_be_quorum();
     source.has_ttl = found.arguments.find("x-message-ttl").has_value();
     source.is_requeue_free = source.is_classic || version >= browse::forgives_returns;
     const std::string failed = failed_queue_named_in(found.arguments, queue);
-    source.is_ours = co_await is_used_by_taskwire(by, queue, failed, version);
+    source.is_ours = co_await is_used_by_taskwire(control, queue, failed, version);
     if (!source.is_ours && failed != queue && failed != failed_queue_of(queue))
-        source.is_ours = co_await is_our_failed_queue(by, failed_queue_of(queue), version);
+        source.is_ours = co_await is_our_failed_queue(control, failed_queue_of(queue), version);
     co_return source;
 }
 
@@ -129,22 +131,22 @@ asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) 
     if (!pass.reader().seems_empty())
         co_return true;
     const queue_answer answer = co_await survey(pass.copies(), queue);
-    if (const auto* none = std::get_if<no_count>(&answer))
-        throw advice_error({none->why, {}, exit_code::unavailable});
+    if (const auto* uncounted = std::get_if<no_count>(&answer))
+        throw advice_error({uncounted->why, {}, exit_code::unavailable});
     if (const auto* counts = std::get_if<queue_counts>(&answer))
         pass.reader().limit(counts->ready);
     co_return true;
 }
 
-asio::awaitable<void> read_source(client on, browse::queue_pass& pass, browse::pass_plan plan,
-                                  pass_planner adapt) {
-    const source_queue source = co_await examine_source(on, pass.copies(), plan.queue);
+asio::awaitable<void> read_source(client main_client, browse::queue_pass& pass,
+                                  browse::pass_plan plan, pass_planner adapt) {
+    const source_queue source = co_await examine_source(main_client, pass.copies(), plan.queue);
     plan.keeping.copy =
         is_failed_queue_name(source.name) ? browse::copy_to_keep : copy_for_work_queue;
     plan.keeping.may_have_workers = true;
     plan.approve = std::bind_front(check_leader, std::ref(pass), source.name);
     adapt(source, plan);
-    const browse::pass_end end = co_await pass.run(on, plan);
+    const browse::pass_end end = co_await pass.run(main_client, plan);
     if (end == browse::pass_end::no_such_queue)
         throw advice_error(missing_queue(source.name));
     if (end == browse::pass_end::alarm)
@@ -200,31 +202,32 @@ bool check_overlap(reporter& log, const std::string& queue, const task_selection
     return false;
 }
 
-asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
+asio::awaitable<int> pass_over(session& session, client main_client, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt) {
     std::optional<advice> problem;
-    const bool owns_client = !on;
+    const bool owns_client = !main_client;
     try {
         if (owns_client)
-            on = co_await run.pool().open_main();
-        co_await read_source(on, pass, plan, adapt);
+            main_client = co_await session.pool().open_main();
+        co_await read_source(main_client, pass, plan, adapt);
     } catch (const advice_error& fault) {
         problem = fault.reason();
     } catch (const error& fault) {
-        const advice_context context = run.context(plan.queue);
+        const advice_context context = session.context(plan.queue);
         if (plan.outlet != nullptr && fault.code() == errc::request_timed_out)
             problem = advise_on_change(fault, context, "some tasks may be in both queues");
         else
             problem = advise(fault, context);
     }
-    int exit_status = problem ? run.fail(*problem) : 0;
+    int exit_status = problem ? session.fail(*problem) : 0;
     if (pass.may_have_duplicated())
-        exit_status = run.fail({fmt::format("the copying in '{}' broke off", plan.queue),
-                                "no task is lost, but some may be there twice, or in another order",
-                                exit_code::temporary});
+        exit_status =
+            session.fail({fmt::format("the copying in '{}' broke off", plan.queue),
+                          "no task is lost, but some may be there twice, or in another order",
+                          exit_code::temporary});
     if (owns_client) {
         pass.copies().close();
-        co_await run.pool().disconnect(purpose::main);
+        co_await session.pool().disconnect(purpose::main);
     }
     if (pass.signal() != 0)
         exit_status =

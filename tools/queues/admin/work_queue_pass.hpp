@@ -39,7 +39,7 @@ bool check_overlap(reporter& log, const std::string& queue, const task_selection
 /// Makes a pass over a queue; with a null client it opens one, and closes it afterwards. It refuses
 /// a queue that reading could harm. Unless `adapt` decides otherwise, tasks that are kept go back
 /// as a worker would hand them back. Reports any problem, and returns the exit status.
-asio::awaitable<int> pass_over(session& run, client on, browse::queue_pass& pass,
+asio::awaitable<int> pass_over(session& session, client main_client, browse::queue_pass& pass,
                                browse::pass_plan plan, pass_planner adapt);
 
 } // namespace taskwire::tools::admin

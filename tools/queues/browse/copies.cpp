@@ -14,11 +14,11 @@ namespace taskwire::tools::browse {
 /// A message_copy drops the dead-letter history, so what it tells is noted as a worker does it.
 message_copy copy_to_keep(const delivery& task, std::string_view login) {
     message_copy copy(task.properties(), "", login);
-    const failure_record about = failure_of(task);
-    if (!about.error.empty())
-        append_if_absent(copy.headers(), error_header, about.error);
-    if (about.failed_at_s != 0)
-        append_if_absent(copy.headers(), failed_at_header, timestamp{about.failed_at_s});
+    const failure_record last_failure = failure_of(task);
+    if (!last_failure.error.empty())
+        append_if_absent(copy.headers(), error_header, last_failure.error);
+    if (last_failure.failed_at_s != 0)
+        append_if_absent(copy.headers(), failed_at_header, timestamp{last_failure.failed_at_s});
     return copy;
 }
 
@@ -38,22 +38,22 @@ message_copy copy_for_retry_queue(const delivery& task, std::string_view login) 
 }
 
 /// A copy that may be too large is sent alone, so that its second attempt keeps its place.
-asio::awaitable<void> publish_copy(control_channel& by, std::string_view queue, message_copy& copy,
-                                   std::string_view body,
-                                   std::function<void(const publish_outcome&)> done) {
-    co_await by.ready();
+asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,
+                                   message_copy& copy, std::string_view body,
+                                   std::function<void(const publish_outcome&)> on_outcome) {
+    co_await outlet.ready();
     if (wire::measure(copy.properties()).size <= small_properties_size_max) {
-        by.publish(queue, copy.properties(), body, std::move(done));
+        outlet.publish(queue, copy.properties(), body, std::move(on_outcome));
         co_return;
     }
-    co_await by.drain();
-    auto outcome = co_await by.publish(queue, copy, body);
+    co_await outlet.drain();
+    auto outcome = co_await outlet.publish(queue, copy, body);
     if (outcome.code() == errc::header_exceeds_frame_max) {
         copy.headers().erase(seen_by_header);
-        auto again = co_await by.publish(queue, copy, body);
-        outcome = std::move(again);
+        auto second_outcome = co_await outlet.publish(queue, copy, body);
+        outcome = std::move(second_outcome);
     }
-    done(outcome);
+    on_outcome(outcome);
 }
 
 } // namespace taskwire::tools::browse

@@ -41,10 +41,11 @@ message_copy copy_to_keep(const delivery& task, std::string_view login);
 message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
 
 /// Publishes a copy that has this run's mark, or without the mark if the headers leave no room for
-/// it. `done` gets the outcome by the end of the next control_channel::drain().
-/// *Errors*: throws taskwire::error if the broker cannot be reached; `done` is then not called.
-asio::awaitable<void> publish_copy(control_channel& by, std::string_view queue, message_copy& copy,
-                                   std::string_view body,
-                                   std::function<void(const publish_outcome&)> done);
+/// it. `on_outcome` gets the outcome by the end of the next control_channel::drain().
+/// *Errors*: throws taskwire::error if the broker cannot be reached; `on_outcome` is then not
+/// called.
+asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,
+                                   message_copy& copy, std::string_view body,
+                                   std::function<void(const publish_outcome&)> on_outcome);
 
 } // namespace taskwire::tools::browse

@@ -11,21 +11,21 @@
 
 namespace taskwire::tools::browse {
 
-queue_pass::queue_pass(connection_pool& pool, reporter& say)
-    : say_(say),
+queue_pass::queue_pass(connection_pool& pool, reporter& log)
+    : log_(log),
       probe_changed_(pool.executor()),
       copies_(pool, purpose::copies),
       signals_(pool.executor()) {
     pool.on_blocked(purpose::copies, std::bind_front(&queue_pass::on_blocked, this));
 }
 
-asio::awaitable<pass_end> queue_pass::run(client on, pass_plan plan) {
+asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
     plan_ = std::move(plan);
     if (plan_.outlet == nullptr)
         plan_.outlet = &copies_;
-    reader_ = std::make_unique<queue_reader>(on, plan_.queue);
-    returner_ =
-        std::make_unique<returner>(on, *reader_, copies_, marks_, say_, plan_.queue, plan_.keeping);
+    reader_ = std::make_unique<queue_reader>(main_client, plan_.queue);
+    returner_ = std::make_unique<returner>(main_client, *reader_, copies_, marks_, log_,
+                                           plan_.queue, plan_.keeping);
     pass_end end = pass_end::read;
     std::exception_ptr thrown;
     try {
@@ -50,8 +50,8 @@ asio::awaitable<pass_end> queue_pass::prepare() {
         if (!counts)
             co_return pass_end::no_such_queue;
     }
-    const bool is_there = co_await reader_->open();
-    if (!is_there)
+    const bool exists = co_await reader_->open();
+    if (!exists)
         co_return pass_end::no_such_queue;
     if (plan_.limit)
         reader_->limit(*plan_.limit);
@@ -67,7 +67,7 @@ asio::awaitable<pass_end> queue_pass::prepare() {
     if (plan_.on_alarm == alarm_rule::refuse ||
         (plan_.on_alarm == alarm_rule::requeue_if_free && returner_->is_requeue_counted()))
         co_return pass_end::alarm;
-    say_.warning(alarm() + "; the remaining tasks are requeued instead of copied");
+    log_.warning(alarm() + "; the remaining tasks are requeued instead of copied");
     returner_->requeue_only();
     co_return pass_end::read;
 }
@@ -79,9 +79,9 @@ void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
     probe_changed_.now();
     if (!is_started_) // prepare() reports it
         return;
-    say_.warning(describe_blocked(is_blocked, reason));
+    log_.warning(describe_blocked(is_blocked, reason));
     if (is_blocked)
-        say_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
+        log_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
 }
 
 /// The broker reports an alarm only to a connection that publishes, and stores what that has sent
@@ -170,10 +170,10 @@ asio::awaitable<std::optional<read_task>> queue_pass::next() {
 /// Returns true, and takes the task, if this run has read it before.
 bool queue_pass::take_repeat(read_task& task) {
     has_overlapped_ = has_overlapped_ || marks_.is_from_overlapping_run(task.message.headers());
-    const run_marks::origin from = marks_.origin_of(task.message.headers());
-    if (from == run_marks::origin::unseen)
+    const run_marks::origin origin = marks_.origin_of(task.message.headers());
+    if (origin == run_marks::origin::unseen)
         return false;
-    if (from == run_marks::origin::recopied) { // two runs would chase each other's copies
+    if (origin == run_marks::origin::recopied) { // two runs would chase each other's copies
         is_chased_ = true;
         reader_->stop();
     }
@@ -183,8 +183,8 @@ bool queue_pass::take_repeat(read_task& task) {
 
 void queue_pass::show_progress() {
     const auto now = redrawn_line::clock::now();
-    if (say_.line().due(now)) {
-        say_.line().update(fmt::format("{} of {} read", grouped(reader_->read()),
+    if (log_.line().due(now)) {
+        log_.line().update(fmt::format("{} of {} read", grouped(reader_->read()),
                                        grouped(reader_->expected_count())),
                            now);
     }
@@ -200,7 +200,7 @@ asio::awaitable<void> queue_pass::close() {
     if (!are_back)
         returner_->warn_of_hidden_tasks();
     signals_.stop();
-    say_.line().erase();
+    log_.line().erase();
 }
 
 } // namespace taskwire::tools::browse

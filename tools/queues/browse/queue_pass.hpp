@@ -52,11 +52,11 @@ enum class pass_end { read, no_such_queue, not_approved, alarm };
 /// *Thread safety*: none; everything on the strand.
 class queue_pass {
   public:
-    queue_pass(connection_pool& pool, reporter& say);
+    queue_pass(connection_pool& pool, reporter& log);
 
     /// Makes the pass. However that ends, the tasks that were not acknowledged are back in the
     /// queue. *Errors*: throws taskwire::error, or the advice_error of a function of the plan.
-    asio::awaitable<pass_end> run(client on, pass_plan plan);
+    asio::awaitable<pass_end> run(client main_client, pass_plan plan);
 
     // For the plan's functions, and for questions afterwards.
 
@@ -92,7 +92,7 @@ class queue_pass {
     bool take_repeat(read_task& task);
     void show_progress();
 
-    reporter& say_;
+    reporter& log_;
     pass_plan plan_;
     std::unique_ptr<queue_reader> reader_;
     wake_up probe_changed_;

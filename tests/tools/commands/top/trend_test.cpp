@@ -10,23 +10,23 @@ namespace taskwire::tools::stats {
 using namespace std::chrono_literals;
 
 TEST_CASE("rates come from what workers have finished, and from the growth of the queue") {
-    trend of;
+    trend rates;
     const trend::time_point start;
-    of.add(mails(1'000, 500), start);
-    CHECK_FALSE(of.rate_out());
-    of.add(mails(960, 560), start + 2s);
-    CHECK(of.rate_out() == 30.0);
-    CHECK(of.rate_in() == 10.0);
-    CHECK(of.time_until_empty() == 48s);
+    rates.add(mails(1'000, 500), start);
+    CHECK_FALSE(rates.rate_out());
+    rates.add(mails(960, 560), start + 2s);
+    CHECK(rates.rate_out() == 30.0);
+    CHECK(rates.rate_in() == 10.0);
+    CHECK(rates.time_until_empty() == 48s);
     SUBCASE("what a new worker has done before does not count") {
         queue_status later = mails(960, 9'000);
         later.workers[0].id = "another";
-        of.add(later, start + 4s);
-        CHECK(of.rate_out() == 15.0);
+        rates.add(later, start + 4s);
+        CHECK(rates.rate_out() == 15.0);
     }
     SUBCASE("a growing queue is never empty") {
-        of.add(mails(2'000, 620), start + 4s);
-        CHECK_FALSE(of.time_until_empty());
+        rates.add(mails(2'000, 620), start + 4s);
+        CHECK_FALSE(rates.time_until_empty());
     }
 }
 
