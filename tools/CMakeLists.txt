@@ -31,7 +31,8 @@ endif()
 
 # The benchmarks measure the tools at -O2, and -O3 takes longer to compile.
 string(REPLACE -O3 -O2 CMAKE_CXX_FLAGS_RELEASE "${CMAKE_CXX_FLAGS_RELEASE}")
-# GCC 12 inlines only one half of the pair with which Asio allocates coroutine frames.
+# GCC 12 inlines only one of Asio's operators new and delete for coroutine frames, and then warns
+# that they do not match.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 include(folders.cmake)
@@ -55,7 +56,7 @@ target_compile_definitions(taskwire_tools_unity PRIVATE TASKWIRE_VERSION="${PROJ
 target_link_libraries(taskwire_tools_unity PUBLIC
     taskwire::client taskwire_build taskwire_fmt taskwire_http_parser nlohmann_json::nlohmann_json)
 
-# Under these names the program runs one subcommand.
+# Symbolic links to the program. When called by one of these names, it runs that subcommand.
 set(link_names taskwire-producer taskwire-worker taskwire-bench)
 function(taskwire_add_links program)
     foreach(name IN LISTS link_names)
@@ -77,8 +78,8 @@ foreach(name IN LISTS link_names)
     add_custom_target(${name} DEPENDS taskwire-cli)
 endforeach()
 
-# A script may start a tool for each task, and to load the C++ runtime takes a fifth of such a
-# run. OpenSSL stays shared, for its security updates.
+# A script may start a tool for each task, and loading the shared C++ runtime takes a fifth of such
+# a run, so the runtime is linked statically. OpenSSL stays shared, for its security updates.
 include(CheckLinkerFlag)
 set(own_runtime -static-libstdc++ -static-libgcc LINKER:--as-needed,--gc-sections)
 check_linker_flag(CXX "${own_runtime}" TASKWIRE_STATIC_RUNTIME)
@@ -92,7 +93,7 @@ set_target_properties(taskwire-quickstart PROPERTIES OUTPUT_NAME taskwire
     RUNTIME_OUTPUT_DIRECTORY quickstart)
 target_link_libraries(taskwire-quickstart PRIVATE taskwire_tools_unity)
 
-# The manual pages and completions are committed, so that a cross build need not run this.
+# Generates the manual pages and completions. They are committed, so a cross build need not run it.
 if(TASKWIRE_BUILD_TESTS)
     add_executable(taskwire-manual packaging/generator/completions.cpp
         packaging/generator/main.cpp packaging/generator/man_page.cpp)

@@ -36,9 +36,9 @@ bool is_chained_from(const task_selection& selection, std::string_view id) {
     return false;
 }
 
-/// Follows the way that tasks take, so that none escapes: first the workers, which from then on
-/// cancel what they receive, then the retry queues, and last the work queue.
-/// *Lifetimes*: what it gets by reference is borrowed.
+/// Searches in the order in which tasks move, so that none escapes: first the workers, which from
+/// then on cancel what they receive, then the retry queues, and last the work queue.
+/// *Lifetimes*: the session and the options are borrowed.
 class canceller {
   public:
     canceller(session& session, const cancel_options& options)
@@ -113,7 +113,8 @@ class canceller {
             else if (count > 0)
                 co_await search_queue(name);
         co_await search_queue(queue_);
-        // It may be a pass that has made no copy yet, and gives its tasks back in a moment.
+        // An unknown consumer may be another pass that has made no copy yet, and soon requeues its
+        // tasks.
         has_met_unknown_reader_ = source_ == queue_ && shared_queue_.empty() &&
                                   state.workers.empty() && other_consumer_count_ == 0 &&
                                   (pass_->has_company() || pass_->reader().held_elsewhere() > 0);
@@ -211,7 +212,8 @@ class canceller {
         pass_->keep(std::move(task));
     }
 
-    /// Users can choose such ids too, so the task is not cancelled.
+    /// A user may have chosen an id that only looks chained, so the task is counted but not
+    /// cancelled.
     void note_if_chained(const std::string& id) {
         if (!is_chained_from(options_.selection, id))
             return;
@@ -260,7 +262,8 @@ class canceller {
                         exit_code::temporary};
     }
 
-    /// As in a worker: first the copy is confirmed, then the reply, and then the original goes.
+    /// Uses a worker's order: the copy is confirmed, then the reply, and then the original is
+    /// acknowledged.
     asio::awaitable<void> settle() {
         co_await pass_->copies().drain();
         const std::vector<browse::read_task> tasks = std::exchange(copied_, {});
@@ -369,16 +372,16 @@ class canceller {
     end_signals signals_;
     std::string failed_queue_;
     std::unique_ptr<browse::queue_pass> pass_;
-    std::string source_;                    // the queue of that pass
+    std::string source_;                    // the queue that pass_ reads
     std::vector<browse::read_task> copied_; // to the failed queue, but not yet acknowledged
     std::optional<advice> problem_;
     std::map<std::string_view, std::uint64_t> counts_; // by state
     std::string listing_;
-    std::string shared_queue_; // with another pass
+    std::string shared_queue_; // a queue that another pass was reading at the same time
     std::uint64_t chained_count_ = 0;
     std::uint64_t other_consumer_count_ = 0;
     int signal_ = 0;
-    bool has_met_unknown_reader_ = false; // of a queue without workers
+    bool has_met_unknown_reader_ = false; // the work queue had a consumer, but no workers
     bool has_failed_queue_ = false;
     bool do_workers_reply_ = false;
 };

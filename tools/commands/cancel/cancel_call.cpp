@@ -30,7 +30,7 @@ std::size_t size_in_request(const nlohmann::ordered_json& value) {
     throw usage_error("the selection has an id or filters of more than 64 KiB");
 }
 
-/// Each part has the filters, and some of the ids.
+/// Splits a selection into parts that fit a request. Each has all filters and some of the ids.
 std::vector<task_selection> split_selection(task_selection selection) {
     task_selection::name_set ids;
     if (selection.ids)
@@ -117,8 +117,8 @@ void cancel_call::close() {
     caller_.close();
 }
 
-/// A part is sent only after a worker has answered that it lacks it. So a request that an alarm
-/// holds up from the start cancels nothing later.
+/// A part of the selection is sent only after a worker has answered that it lacks that part. So if
+/// a broker alarm delays the first request, its late delivery cancels nothing.
 asio::awaitable<void> cancel_call::ask() {
     request_.part_number = next_part();
     request_.part.reset();

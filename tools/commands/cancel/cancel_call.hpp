@@ -13,8 +13,8 @@
 
 namespace taskwire::tools::admin {
 
-/// The roll calls of `taskwire cancel`. They give the selection to each worker, also to one that
-/// starts meanwhile, renew it, and collect the tasks that the workers have found.
+/// The roll calls of `taskwire cancel`. They send the selection to each worker, including workers
+/// that start meanwhile, renew it, and collect the tasks that the workers have found.
 /// *Lifetimes*: it must outlive the run of the event loop; references are borrowed.
 /// *Thread safety*: none; everything on the strand.
 class cancel_call {
@@ -35,14 +35,15 @@ class cancel_call {
     asio::awaitable<void> await_deliveries();
     /// Renews the selection until close().
     asio::awaitable<void> keep_alive();
-    /// Ends all waiting for tasks.
+    /// Makes announce() and await_deliveries() return without waiting for further tasks.
     void hurry() { is_hurried_ = true; }
     void close();
 
     /// True if a worker has left with selected tasks, which may be back in the queue.
     bool has_lost_worker() const { return has_lost_worker_; }
     bool has_reached_all() const { return refusals_.empty() && problem_.empty(); }
-    /// Warns of workers that have not taken part. Returns false if one has not finished.
+    /// Warns of workers that have not taken part. Returns false if a worker is still ending a
+    /// cancelled task.
     bool report() const;
 
   private:
@@ -56,7 +57,7 @@ class cancel_call {
     struct participant {
         std::string name;
         cancel_progress progress;
-        bool has_answered = true; // the last roll call
+        bool has_answered = true; // in the last roll call
     };
 
     session& session_;
@@ -71,7 +72,7 @@ class cancel_call {
     wake_up closed_;
     std::map<std::string, participant> workers_;  // by id
     std::map<std::string, std::string> refusals_; // by the name of the worker
-    std::string problem_;                         // of the last roll call
+    std::string problem_;                         // why the last roll call was incomplete
     bool has_lost_worker_ = false;
     bool is_hurried_ = false;
     bool is_closed_ = false;

@@ -91,7 +91,7 @@ std::optional<cancel_options> parse_cancel_options(const invocation& call) {
     std::string& failed_queue = options.reader.failed_queue;
     if (failed_queue == queue)
         throw usage_error("--failed-queue must not be QUEUE itself");
-    if (failed_queue == "drop" || failed_queue == "stop") // a worker's setting
+    if (failed_queue == "drop" || failed_queue == "stop") // a worker's modes, not queue names
         failed_queue.clear();
     return options;
 }

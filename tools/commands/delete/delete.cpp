@@ -178,7 +178,8 @@ asio::awaitable<std::set<std::string>> find_lease_queues(client main_client,
     co_return result;
 }
 
-/// A declaration needs the same permission as a deletion, and fails before anything is lost.
+/// Checks the permission to delete a queue before anything is lost, by declaring the queue. Both
+/// need the configure permission.
 asio::awaitable<bool> require_deletable(side_channel channel, std::string queue) {
     const spec::queue::declare existing{.queue = queue, .durable = true};
     try {
@@ -197,8 +198,8 @@ asio::awaitable<void> delete_one(control_channel& control, std::string queue) {
     co_await control.request(request);
 }
 
-/// The work queue is the last, so that a run that fails leaves no tasks that wait to return to a
-/// missing queue.
+/// Deletes the work queue after its lease and retry queues. If the command fails halfway, no task
+/// is then left waiting to return to a missing queue.
 asio::awaitable<void> delete_work_queue(session& session, control_channel& control,
                                         const stats::queue_status& status) {
     if (!status.is_complete() && status.ready > 0U && status.ready <= searched_count_max) {

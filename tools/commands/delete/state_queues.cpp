@@ -38,7 +38,8 @@ asio::awaitable<bool> has_schedule_queue(control_channel& control,
     co_return false;
 }
 
-/// A limit also shows workers that have no roll call, or that serve other queues.
+/// Adds the queues of a shared limit to `out`, or notes that the limit is in use. Its consumers
+/// also reveal workers that have no roll call, or that serve other queues.
 asio::awaitable<void> find_limit(control_channel& control, limit_queues limit,
                                  const std::set<std::string>& candidates, state_queues& out) {
     const side_channel channel(control);

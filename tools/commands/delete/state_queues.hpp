@@ -14,7 +14,8 @@ struct state_queues {
     std::vector<std::string> limits_in_use;
 };
 
-/// Leaves out those that the user may not delete, or that only have the same name.
+/// Omits queues that the user may not delete, and queues whose name matches but whose arguments
+/// differ.
 asio::awaitable<state_queues> find_state_queues(stats::status_reader& reader,
                                                 const stats::queue_status& status);
 

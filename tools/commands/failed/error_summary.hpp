@@ -11,8 +11,8 @@ namespace taskwire::tools::failed {
 /// True if `text` is a part of this error as the list or the summary prints it.
 bool is_printed_as(std::string_view error, std::string_view text);
 
-/// Counts failed tasks by their errors. Errors that differ only in numbers, paths, addresses or
-/// quoted words have one cause. Its memory is bounded.
+/// Counts failed tasks by their errors, in bounded memory. Errors that differ only in numbers,
+/// paths, addresses or quoted words count as one cause.
 class error_summary {
   public:
     void add(std::string_view error);

@@ -20,7 +20,8 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// Notes what a new message would forget, as a worker's copy does.
+/// Saves the exchange, the routing key and the redelivered flag in headers, as a worker's copy
+/// does, because publishing the task again resets them.
 void note_delivery(table& headers, const delivery& task) {
     const task_origin origin = origin_of(task);
     headers.erase(exchange_header).append(exchange_header, origin.exchange);
@@ -47,7 +48,7 @@ std::vector<std::string> occupied_retry_queues(const stats::queue_status& found)
     return queues;
 }
 
-/// *Lifetimes*: what it gets by reference is borrowed.
+/// *Lifetimes*: the session, the options and the target are borrowed.
 class mover {
   public:
     mover(session& session, const move_options& options, move_target& target)
@@ -114,7 +115,7 @@ class mover {
             queues = occupied_retry_queues(found.front());
         }
         const pass_planner planner = std::bind_front(&mover::adapt, this);
-        std::string shared_queue; // with another pass
+        std::string shared_queue; // a queue that another pass was reading at the same time
         for (auto queue = queues.begin(); queue != queues.end() && wants_more(); ++queue) {
             pass_ = std::make_unique<browse::queue_pass>(session_.pool(), session_.log());
             const browse::pass_plan plan = make_plan(*queue);
@@ -201,7 +202,7 @@ class mover {
                                             broker_headers::acquired_count})
             headers.erase(each);
         if ((options_.takes_retries || is_timer_queue(from_)) && !is_timer_queue(target_.name())) {
-            // These describe the wait in that queue. The start time of a delayed task stays.
+            // Drop what describes the wait in the retry queue. A delayed task keeps its start time.
             properties.expiration.reset();
             headers.erase(due_in_header).erase(due_at_header).erase(wait_end_header);
         }
@@ -245,7 +246,8 @@ class mover {
                   exit_code::temporary});
     }
 
-    /// An original goes only when the target has confirmed its copy, and has kept it.
+    /// Acknowledges the originals only if the target has confirmed their copies and not dropped
+    /// any.
     asio::awaitable<void> end_group() {
         room_ = 0;
         co_await target_.outlet().drain();
@@ -267,7 +269,7 @@ class mover {
     }
 
     void stop(const advice& reason) {
-        if (!options_.is_search()) // which must copy the rest too, to keep their order
+        if (!options_.is_search()) // a search must copy the remaining tasks to keep their order
             pass_->reader().stop();
         if (!problem_)
             problem_ = reason;
@@ -310,8 +312,8 @@ class mover {
     std::unique_ptr<browse::queue_pass> pass_;
     task_search search_;
     stats::status_reader reader_;
-    std::uint32_t room_ = 0;                   // in the current group
-    std::vector<browse::read_task> confirmed_; // of that group
+    std::uint32_t room_ = 0;                   // how many more tasks the current group may have
+    std::vector<browse::read_task> confirmed_; // the confirmed tasks of the current group
     std::optional<advice> problem_;
     std::uint64_t moved_count_ = 0;
 };

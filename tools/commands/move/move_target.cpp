@@ -21,7 +21,8 @@ constexpr std::uint32_t group_size_max = 100;
 constexpr std::uint32_t unlimited_group = std::numeric_limits<std::uint32_t>::max();
 constexpr std::uint64_t slow_single_count = 500;
 constexpr std::chrono::milliseconds room_pause{20};
-/// For the whole move, because the source's workers cannot see the tasks that it holds meanwhile.
+/// The limit for the whole move. While it waits, the source's workers cannot get the tasks that it
+/// holds.
 constexpr std::chrono::seconds room_wait_max{3};
 /// A count can lag behind a confirm, and a worker that has just started is not visible at once.
 constexpr std::chrono::milliseconds length_pause{100};
@@ -141,7 +142,8 @@ std::uint32_t move_target::room() const {
     if (limit_ || has_readers_)
         return static_cast<std::uint32_t>(
             std::clamp<std::int64_t>(limit_.value_or(length_max_) - length_, 0, group_size_max));
-    return length_ == 0 ? group_size_max : 1; // if empty, it can drop only what the source has
+    // An empty queue can drop only tasks of this group, whose originals are still in the source.
+    return length_ == 0 ? group_size_max : 1;
 }
 
 asio::awaitable<std::uint32_t> move_target::start_group() {
@@ -241,7 +243,7 @@ asio::awaitable<std::uint32_t> move_target::read_length() {
     co_return counts.ready;
 }
 
-/// Workers that poll are no consumers, but they have a queue for the roll call.
+/// Workers that poll do not count as consumers, but their roll-call queue reveals them.
 asio::awaitable<void> move_target::check_for_workers() {
     if (has_readers_)
         co_return;

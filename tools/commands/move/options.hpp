@@ -12,7 +12,7 @@ namespace taskwire::tools::admin {
 
 struct move_options {
     shared_options shared;
-    shared_options target; // only its URL
+    shared_options target; // only the URL of the target's broker is used
     stats::reader_options reader = {.retries = {}, .tries_round_delays = true};
     std::optional<std::uint64_t> count;
     selection_options selected;

@@ -83,9 +83,9 @@ void report_change(reporter& log, const stats::queue_status& after, bool pauses)
                         count_of(others, "consumer"), after.queue));
 }
 
-/// For a queue whose roll call is impossible or may miss workers, as at a limit on connections or
-/// after a node has crashed. Its workers read the marker when they declare the queue of the roll
-/// call again.
+/// Notifies the workers by deleting their roll-call queue: they read the pause marker when they
+/// declare that queue again. This is for cases where a roll call is impossible or may miss workers,
+/// such as at a connection limit or after a node has crashed.
 asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel& control,
                                                  const stats::queue_status& sample) {
     const std::string& queue = sample.queue;
@@ -101,7 +101,7 @@ asio::awaitable<void> announce_without_roll_call(reporter& log, control_channel&
     }
 }
 
-/// The second roll call is the announcement.
+/// A roll call tells the workers whether the queue is paused, so the second read notifies them.
 asio::awaitable<int> change_pause(session& session, stats::status_reader& reader,
                                   std::vector<std::string> names, bool pauses) {
     const std::vector<stats::queue_status> before = co_await reader.read(names);

@@ -110,7 +110,7 @@ bool would_gain_crashes(const delivery& task) {
 void choose_return_mode(reporter& log, bool copies, const source_queue& source,
                         browse::pass_plan& plan) {
     if (source.is_requeue_free && !copies) {
-        if (!source.is_classic) // there, even the first requeue looks like a crash
+        if (!source.is_classic) // on a classic queue, even one requeue looks like a crash
             plan.keeping.needs_copy = would_gain_crashes;
         else if (!source.is_ours)
             log.info(
@@ -141,8 +141,9 @@ void choose_return_mode(reporter& log, bool copies, const source_queue& source,
 }
 
 /// Reads the tasks to show. A copy goes to the end of the queue, so the order stays only if all
-/// tasks are copied or none. Where that is possible, it holds the tasks shown, and then decides.
-/// *Lifetimes*: what it gets by reference is borrowed.
+/// tasks are copied or none. If copying all is an option, the tasks shown stay unacknowledged until
+/// that is decided.
+/// *Lifetimes*: the session, the options and the selection are borrowed.
 class peeker {
   public:
     peeker(session& session, const peek_options& options, const task_selection& selection,
@@ -168,7 +169,7 @@ class peeker {
     const peek_result& result() const { return result_; }
     bool was_interrupted() const { return pass_.signal() != 0; }
 
-    /// "" if there are none.
+    /// Returns the part of the summary about copied tasks, or "" if none was copied.
     std::string describe_copies() {
         const std::uint64_t copied = pass_.replaced_count();
         if (copied == 0)
@@ -179,7 +180,7 @@ class peeker {
                            reorder_reason_);
     }
 
-    /// Returns the exit status.
+    /// Prints the summary, and returns the exit status.
     exit_code summarize() {
         reporter& log = session_.log();
         const bool is_complete =
@@ -242,7 +243,7 @@ class peeker {
             co_await release_held();
     }
 
-    /// The tasks that are held are the sample for the whole queue.
+    /// Estimates the TTLs and the size of the whole queue from the tasks that are held.
     void decide_return_mode() {
         bool is_copy_needed = false;
         bool has_ttl = has_queue_ttl_;

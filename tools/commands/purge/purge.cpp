@@ -91,7 +91,7 @@ asio::awaitable<void> purge(session& session, stats::status_reader& reader,
         co_await session.require_confirmation(question, "nothing was deleted");
     }
     session.start_change("the tasks may still be deleted; check with taskwire status");
-    // In the order in which tasks move, so that none escapes.
+    // Purge the queues in the order in which tasks move, so that no task escapes.
     std::vector<std::string> retry_queues;
     std::vector<std::string> failed_queues;
     if (options.takes_waiting)

@@ -16,13 +16,13 @@ namespace taskwire::tools::schedule {
 
 namespace {
 
-/// For each queue. A turn's own waits are shorter.
+/// The time limit for reading one queue. The timeouts inside a turn are shorter.
 constexpr std::chrono::seconds read_time_max{60};
 
 struct entry_status {
     std::string_view state = "unknown";
     std::optional<instant> last_run = {};
-    std::optional<instant> next_run = {}; // in the past while it is due
+    std::optional<instant> next_run = {}; // in the past while a run is due
 };
 
 entry_status status_of(const entry& source, history& queue_history, instant now,
@@ -125,8 +125,8 @@ asio::awaitable<void> status_check::read_queue(std::string queue) {
                 const std::optional<clock_reading> reading = co_await reader.read_clock();
                 clock_offset_ = reading ? clock_offset(*reading, {}) : std::chrono::seconds{};
             }
-            co_await reader.release(
-                queue_history); // a requeue would count towards a delivery limit
+            // A requeue would count towards a delivery limit.
+            co_await reader.release(queue_history);
         }
         const instant now = current_time() + clock_offset_.value_or(std::chrono::seconds{});
         for (const entry& each : options_.entries)

@@ -52,7 +52,7 @@ command_table table_of(top_options& out) {
     return table;
 }
 
-/// *Lifetimes*: what it gets by reference is borrowed.
+/// *Lifetimes*: the session and the options are borrowed.
 class live_view {
   public:
     live_view(session& session, const top_options& options, std::vector<std::string> queues)
@@ -65,7 +65,8 @@ class live_view {
         state_.broker = session.context({}).hosts;
     }
 
-    /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
+    /// An error in the first sample probably means a wrong setting, so it ends the command. Later
+    /// errors are shown as an outage.
     asio::awaitable<int> watch() {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);

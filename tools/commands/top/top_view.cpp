@@ -52,7 +52,7 @@ class canvas {
     void add(std::string text = {}, std::string_view text_style = style::plain) {
         add_painted(painted(std::move(text), text_style, size_.width));
     }
-    /// After a blank line. The first line is the headings.
+    /// Adds a blank line and a table, whose first line holds the headings.
     void add_table(std::vector<std::string> lines, std::size_t height_max) {
         constexpr std::size_t useful_height = 3;
         height_max = std::min(height_max, room());
@@ -143,7 +143,7 @@ std::vector<std::string> queue_lines(const top_state& state, screen_size room) {
     return fit_queue_rows(std::move(sorted), room.width);
 }
 
-/// Or the start of a task's id would pass for the whole id.
+/// Ends each truncated line with an ellipsis, so that part of an id is not taken for a whole id.
 std::vector<std::string> mark_cuts(std::vector<std::string> lines, std::size_t width) {
     for (std::string& each : lines) {
         const std::size_t size = each.size();
@@ -156,7 +156,7 @@ std::vector<std::string> mark_cuts(std::vector<std::string> lines, std::size_t w
     return lines;
 }
 
-/// On a narrow screen, lines of stderr take the place of the worker and then of the queue.
+/// On a narrow screen, the WORKER column and then the QUEUE column make room for STDERR.
 std::vector<std::string> task_lines(const std::vector<queue_status>& queues, std::size_t width) {
     constexpr std::size_t stderr_width_min = 30;
     std::vector<std::pair<std::chrono::milliseconds, text_row>> tasks;

@@ -15,7 +15,7 @@ struct top_state {
     std::string time = {};   // of the last sample
     std::string outage = {}; // why the last sample is missing; "" if it is not
     std::vector<queue_status> queues = {};
-    std::vector<trend> trends = {}; // by queue
+    std::vector<trend> trends = {}; // in the order of `queues`
 };
 
 struct screen_size {

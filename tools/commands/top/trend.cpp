@@ -30,7 +30,7 @@ void trend::add(const queue_status& status, time_point time) {
 }
 
 std::size_t trend::first_recent(std::size_t last) const {
-    std::vector<std::size_t> ends; // of the intervals that count, newest first
+    std::vector<std::size_t> ends; // the samples that end a counted interval, newest first
     for (std::size_t index = last; index > 0 && ends.size() <= smoothing_count; --index)
         if (!samples_[index].is_mid_task)
             ends.push_back(index);
@@ -47,7 +47,7 @@ double trend::seconds_since(std::size_t index) const {
     return std::chrono::duration<double>(samples_.back().time - samples_[index].time).count();
 }
 
-/// Over the recent intervals in which everybody has answered.
+/// Averages the recent intervals in which all workers have answered the roll call.
 std::optional<double> trend::rate_out_at(std::size_t last) const {
     if (!samples_[last].finished)
         return std::nullopt;

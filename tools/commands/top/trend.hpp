@@ -12,13 +12,15 @@
 
 namespace taskwire::tools::stats {
 
-/// How one queue has changed over its last samples. The broker has no counters for AMQP clients, so
-/// tasks out are those that workers report as finished, and tasks in are those plus the growth.
+/// How one queue has changed over its last samples. AMQP offers no message counters, so the
+/// outgoing rate comes from the tasks that workers report as finished. The incoming rate is the
+/// outgoing rate plus the queue's growth.
 class trend {
   public:
     using time_point = std::chrono::steady_clock::time_point;
     static constexpr std::size_t sample_count_max = 400;
-    /// Rates are averages over this many intervals, not counting those spent inside slow tasks.
+    /// Rates are averages over this many intervals. An interval in which tasks ran but none
+    /// finished does not count towards this number.
     static constexpr std::size_t smoothing_count = 5;
 
     void add(const queue_status& status, time_point time);
@@ -37,7 +39,7 @@ class trend {
     struct sample {
         time_point time;
         count ready;
-        count unfinished;         // wherever they are
+        count unfinished;         // ready, waiting, prefetched or running
         count finished;           // since the sample before
         bool is_mid_task = false; // tasks are running, and none has finished
     };

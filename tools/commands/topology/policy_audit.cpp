@@ -81,13 +81,13 @@ std::vector<audited_queue> audited_queues(const topology_options& options,
 struct cause {
     std::string key;
     management::setting setting;
-    std::string queue;                                           // one of those affected
-    std::map<const policy_rule*, std::set<std::string>> effects; // on the queues with these labels
+    std::string queue;                                           // one of the affected queues
+    std::map<const policy_rule*, std::set<std::string>> effects; // with the affected labels
     bool is_finding = false;
     bool is_certain = false;
 };
 
-/// By their headlines.
+/// Returns the settings to which a rule applies, keyed by their headlines in the report.
 std::map<std::string, cause> find_causes(const std::vector<audited_queue>& queues,
                                          const policy_set& policies) {
     std::map<std::string, cause> result;

@@ -23,8 +23,9 @@ struct policy_report {
     std::size_t finding_count = 0;
 };
 
-/// Holds policy_rules() against all related queues. Each key of a policy is reported once, with
-/// its effects on all of them. A policy that only may apply is reported, too, and marked as such.
+/// Checks all related queues against policy_rules(). Each key of a policy is reported once, with
+/// its effects on all queues. A policy that may or may not apply is reported too, and marked as
+/// such.
 policy_report audit_policies(const topology_options& options,
                              const std::vector<planned_queue>& planned, const vhost_facts& vhost);
 

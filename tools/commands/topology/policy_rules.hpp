@@ -35,7 +35,7 @@ struct policy_rule {
 /// The table in docs/hosted-brokers.md is checked against this one.
 std::span<const policy_rule> policy_rules();
 
-/// The first rule that applies; null if the key is harmless there.
+/// Returns the first rule that applies, or null if the key is harmless for this queue.
 const policy_rule* find_rule(std::string_view key, queue_role role, const rule_input& input);
 
 } // namespace taskwire::tools::topology

@@ -19,7 +19,8 @@ namespace taskwire::tools::admin {
 namespace {
 
 constexpr std::chrono::milliseconds sample_pause{250};
-/// A worker that was started together with this command needs a moment.
+/// A stall is reported only after this time, because a worker may be starting along with this
+/// command.
 constexpr std::chrono::seconds stall_time_min{3};
 
 struct wait_options {
@@ -83,7 +84,7 @@ std::string describe_progress(const std::vector<stats::queue_status>& queues) {
     return result;
 }
 
-/// *Lifetimes*: what it gets by reference is borrowed.
+/// *Lifetimes*: the session and the options are borrowed.
 class waiter {
   public:
     waiter(session& session, const wait_options& options, std::vector<std::string> names)
@@ -150,7 +151,8 @@ class waiter {
         }
     }
 
-    /// A broker that is unreachable at the start is probably a mistake, so only that is an error.
+    /// Returns true if the wait survives this error. An error before the first sample probably
+    /// means a wrong setting, so it ends the command.
     bool tolerates(const advice& outage) {
         completion_.reset();
         if (!is_stopped_ && !queues_.empty())

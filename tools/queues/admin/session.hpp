@@ -18,15 +18,15 @@
 /// What the subcommands that inspect and steer queues have in common.
 namespace taskwire::tools::admin {
 
-/// Parses the arguments, and returns the operands as names of queues: `count_min` of them, or with
-/// `allows_more` any greater number. Returns nothing if it has printed the help instead.
-/// `parsed` gets the whole command line.
+/// Parses the arguments, and returns the operands as queue names. There must be `count_min` of
+/// them, or at least that many with `allows_more`. Returns nothing if it has printed the help
+/// instead. `parsed` receives the whole command line.
 /// *Errors*: throws usage_error.
 std::optional<std::vector<std::string>>
 parse_queues(const invocation& call, const command_table& table, shared_options& shared,
              std::size_t count_min, bool allows_more, command_line* parsed = nullptr);
 
-/// The table of such a subcommand. It reads the worker's section of a configuration file.
+/// Builds a subcommand's option table, which reads the [worker] section of a configuration file.
 command_table make_table(std::string name, command_help help, std::vector<option> options,
                          shared_options& shared, bool creates_queues = false);
 
@@ -34,10 +34,10 @@ command_table make_table(std::string name, command_help help, std::vector<option
 void require_queue_or_api(const std::vector<std::string>& queues,
                           const stats::reader_options& options);
 
-/// --retry, --failed-queue and --within.
+/// Appends --within, --retry and --failed-queue to `options`.
 std::vector<option> with_reader_options(std::vector<option> options, stats::reader_options& out);
 
-/// The exit statuses that they share, around their own.
+/// Adds the exit statuses that all these subcommands share, and sorts the rows.
 std::vector<help_row> with_usual_statuses(std::vector<help_row> statuses);
 
 /// Ends a step of a command that has already printed the reason.
@@ -94,11 +94,11 @@ class session {
     connection_pool& pool() { return pool_; }
     reporter& log() { return console_.says; }
     advice_context context(const std::string& queue) const;
-    /// Reports it, and returns its exit status.
+    /// Prints the advice as an error, and returns its exit status.
     int fail(const advice& reason);
-    /// Reports the queues that are not available; returns the exit status.
+    /// Reports the queues that are not available, and returns the highest of their exit statuses.
     int report_problems(const std::vector<stats::queue_status>& queues);
-    /// Reports what their counts leave out, if anything.
+    /// Reports what the counts of these queues leave out, if anything.
     void report_unchecked(const std::vector<stats::queue_status>& queues);
 
   private:

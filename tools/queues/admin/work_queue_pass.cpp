@@ -15,7 +15,7 @@ namespace taskwire::tools::admin {
 
 namespace {
 
-/// The crashes that the queue has counted are forgotten, but not that the task may have run.
+/// The copy resets the queue's delivery count, but records that a redelivered task may have run.
 message_copy copy_for_work_queue(const delivery& task, std::string_view login) {
     requeue_note note{.origin = origin_of(task)};
     if (task.redelivered())
@@ -126,7 +126,7 @@ asio::awaitable<source_queue> examine_source(client main_client, control_channel
     co_return source;
 }
 
-/// A queue without a leader looks empty.
+/// A quorum queue without a leader looks empty, so an empty queue is counted again by its leader.
 asio::awaitable<bool> check_leader(browse::queue_pass& pass, std::string queue) {
     if (!pass.reader().seems_empty())
         co_return true;

@@ -11,7 +11,8 @@
 
 namespace taskwire::tools::browse {
 
-/// A message_copy drops the dead-letter history, so what it tells is noted as a worker does it.
+/// A message_copy drops the dead-letter headers, so the error and the time of the failure are saved
+/// in the headers that a worker would set.
 message_copy copy_to_keep(const delivery& task, std::string_view login) {
     message_copy copy(task.properties(), "", login);
     const failure_record last_failure = failure_of(task);

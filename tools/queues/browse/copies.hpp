@@ -27,21 +27,22 @@ struct keeping_rules {
     bool (*prefers_requeue)(const delivery& task, std::string_view login) = nullptr;
     /// Tasks for which this is false are requeued, whatever happens to the others; may be null.
     bool (*needs_copy)(const delivery& task) = nullptr;
-    /// Workers that poll take tasks without being consumers, so the queue's length proves nothing.
+    /// True if workers may take tasks meanwhile. Those that poll do not show as consumers, so the
+    /// queue's length then proves nothing.
     bool may_have_workers = false;
     std::string safe_policy = {}; // the remedy for a queue that drops copies
 };
 
-/// The copy that takes the task's place in the failed queue, where the broker then counts its
-/// deliveries from 0. A task without an id gets none: it keeps the name that `ls` has shown.
+/// The copy that replaces a task in the failed queue, and so resets the broker's delivery count. A
+/// task without an id is not given one, so that it keeps the name that `ls` has shown.
 message_copy copy_to_keep(const delivery& task, std::string_view login);
 
 /// The copy that takes the task's place in a retry queue, and expires when the task would have.
 /// Only the head of a queue expires, so all of its tasks must be copied, in their order.
 message_copy copy_for_retry_queue(const delivery& task, std::string_view login);
 
-/// Publishes a copy that has this run's mark, or without the mark if the headers leave no room for
-/// it. `on_outcome` gets the outcome by the end of the next control_channel::drain().
+/// Publishes a copy with this run's mark (see run_marks), or without it if the headers would exceed
+/// the frame size. `on_outcome` is called by the end of the next control_channel::drain().
 /// *Errors*: throws taskwire::error if the broker cannot be reached; `on_outcome` is then not
 /// called.
 asio::awaitable<void> publish_copy(control_channel& outlet, std::string_view queue,

@@ -44,7 +44,7 @@ asio::awaitable<pass_end> queue_pass::run(client main_client, pass_plan plan) {
 }
 
 asio::awaitable<pass_end> queue_pass::prepare() {
-    constexpr std::size_t not_found_size = 40; // of that refusal, without the names
+    constexpr std::size_t not_found_size = 40; // the NOT_FOUND text without queue and vhost
     if (refusal_may_overflow(plan_.queue, copies_.broker(), not_found_size)) {
         const auto counts = co_await read_counts(copies_, plan_.queue);
         if (!counts)
@@ -84,10 +84,10 @@ void queue_pass::on_blocked(bool is_blocked, std::string_view reason) {
         log_.warning_once("if this run ends before the alarm does, some tasks may be duplicated");
 }
 
-/// The broker reports an alarm only to a connection that publishes, and stores what that has sent
-/// when the alarm ends, even if it is closed by then. So the first message goes to no queue.
-/// It needs a body: the broker blocks after the content header, so an empty message is still
-/// routed, and its return can overtake the report.
+/// The broker sends connection.blocked only to a connection that publishes. When the alarm ends, it
+/// stores what was published, even if the connection has closed. So this probes with an unroutable
+/// message. The probe needs a body: the broker blocks after the content header, so an empty message
+/// is still routed, and its basic.return can overtake connection.blocked.
 asio::awaitable<bool> queue_pass::has_alarm() {
     if (plan_.on_alarm == alarm_rule::ignore || reader_->seems_empty())
         co_return false;
@@ -115,7 +115,7 @@ std::string queue_pass::alarm() const {
     return fmt::format("the broker has a memory or disk alarm ({})", alarm_reason_);
 }
 
-/// The second signal has its usual effect: the broker takes all tasks back.
+/// A second signal kills the process, and the broker then requeues all unacknowledged tasks.
 void queue_pass::on_signal(int number) {
     signal_ = number;
     signals_.release();

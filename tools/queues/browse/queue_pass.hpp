@@ -19,9 +19,9 @@ namespace taskwire::tools::browse {
 
 /// What a pass does if it starts during a memory or disk alarm, which blocks copies.
 enum class alarm_rule {
-    ignore, // it does not check
+    ignore, // do not check for an alarm
     refuse,
-    requeue_if_free, // and refuse where a requeue counts towards a delivery limit
+    requeue_if_free, // refuse if a requeue counts towards a delivery limit, else requeue
     requeue,
 };
 
@@ -30,15 +30,15 @@ struct pass_plan {
     std::string queue;
     keeping_rules keeping = {};
     alarm_rule on_alarm = alarm_rule::refuse;
-    std::optional<std::uint64_t> limit = {}; // of tasks to read
-    /// Publishes the tasks that leave the queue, unless queue_pass::copies() does. It is borrowed.
+    std::optional<std::uint64_t> limit = {}; // the maximum number of tasks to read
+    /// The borrowed channel for tasks that leave the queue. Null means queue_pass::copies().
     control_channel* outlet = nullptr;
 
     /// Called when the tasks are counted, and none is read yet. False ends the pass.
     std::function<asio::awaitable<bool>()> approve = {};
     /// Gets each task once. The task must be acknowledged through reader() or kept, now or later.
     std::function<asio::awaitable<void>(read_task)> visit = {};
-    /// Called when the reader needs room, to settle visited tasks.
+    /// Called when the reader holds too many unacknowledged tasks. It must settle visited ones.
     std::function<asio::awaitable<void>()> make_room = {};
     /// Called after the last visit, to settle the remaining tasks.
     std::function<asio::awaitable<void>()> conclude = {};
@@ -72,13 +72,14 @@ class queue_pass {
     control_channel& copies() { return copies_; }
     const run_marks& marks() const { return marks_; }
     bool skips_rest() const { return skips_rest_; }
-    /// True if another reader was there at the start, or has copied this one's copies.
+    /// True if the queue had another consumer at the start, or another pass has copied our copies.
     bool has_company() const { return reader_->has_company() || is_chased_; }
-    /// True if it has read a copy that another pass made meanwhile. Workers never cause that.
+    /// True if this pass has read a copy that another pass made meanwhile. Workers never cause
+    /// that.
     bool has_overlapped() const { return has_overlapped_; }
     /// True if the queue has nacked a copy, as a full one does.
     bool was_copy_nacked() const { return returner_ && returner_->was_copy_nacked(); }
-    /// The number of the signal that has stopped it; 0 if none has.
+    /// The number of the signal that has stopped the pass, or 0.
     int signal() const { return signal_; }
 
   private:

@@ -43,7 +43,7 @@ void run_marks::mark_kept(table& headers) const {
     prepend(headers, kept_, time_separator + std::to_string(ms_since_1970()));
 }
 
-/// It gets no time, because this run does not read the queue that the task goes to.
+/// This mark has no timestamp, because this run does not read the queue that the task goes to.
 void run_marks::mark_retried(table& headers) const {
     prepend(headers, retried_, "");
 }

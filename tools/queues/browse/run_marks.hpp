@@ -28,8 +28,8 @@ class run_marks {
     void mark_kept(table& headers) const;
     void mark_retried(table& headers) const;
     origin origin_of(table_view headers) const;
-    /// True if another run has published it since this one started. Between hosts, that is only as
-    /// exact as their clocks.
+    /// True if another run has published the task since this run started. Between hosts, the answer
+    /// is only as exact as their clocks.
     bool is_from_overlapping_run(table_view headers) const;
 
   private:
