@@ -280,7 +280,7 @@ asio::awaitable<int> delete_parts(session& session, control_channel& control,
     std::vector<std::string> parts;
     for (const text_row& each : parts_of(status))
         parts.push_back(each.front());
-    const bool are_deletable = co_await request_side_by_side(control, parts, require_deletable);
+    const bool are_deletable = co_await request_in_parallel(control, parts, require_deletable);
     if (!are_deletable)
         for (const std::string& each : parts)
             co_await require_deletable(control, each);

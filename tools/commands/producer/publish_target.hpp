@@ -4,7 +4,7 @@
 #include <commands/producer/run_report.hpp>
 #include <common/console/reporter.hpp>
 #include <queues/broker/advice.hpp>
-#include <queues/broker/high_priority_rungs.hpp>
+#include <queues/broker/high_priority_retries.hpp>
 
 #include <taskwire/client.hpp>
 #include <taskwire/publisher.hpp>
@@ -35,7 +35,7 @@ class publish_target {
     bool lacks_delay_queue(task_start start, std::optional<std::uint8_t> priority) const;
     asio::awaitable<void> prepare_delay_queues(client on, task_start start,
                                                std::optional<std::uint8_t> priority);
-    const high_priority_rungs& high_priority() const { return high_priority_; }
+    const high_priority_retries& high_priority() const { return high_priority_; }
 
     /// Warns if the queue has not kept the `confirmed` tasks. It throws nothing.
     asio::awaitable<void> check_for_moved_tasks(client on, std::uint64_t confirmed);
@@ -50,7 +50,7 @@ class publish_target {
     run_report& report_;
     std::optional<std::chrono::milliseconds>
         longest_delay_; // its queue and all shorter ones are prepared
-    high_priority_rungs high_priority_{options_.queue, true, log_};
+    high_priority_retries high_priority_{options_.queue, true, log_};
 };
 
 } // namespace taskwire::tools::producer

@@ -71,7 +71,7 @@ class live_view {
         auto due_at = std::chrono::steady_clock::now();
         state_.queues = co_await reader_.read(queues_);
         if (!queues_.empty() &&
-            std::ranges::all_of(state_.queues, &stats::queue_status::is_mistaken))
+            std::ranges::all_of(state_.queues, &stats::queue_status::is_missing_or_forbidden))
             co_return session_.report_problems(state_.queues);
         open();
         for (std::uint64_t count = 1; !is_stopped_; ++count) {

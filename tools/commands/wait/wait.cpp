@@ -99,7 +99,7 @@ class waiter {
         start_deadline();
         while (!is_stopped_) {
             co_await sample();
-            if (std::ranges::any_of(queues_, &stats::queue_status::is_mistaken))
+            if (std::ranges::any_of(queues_, &stats::queue_status::is_missing_or_forbidden))
                 co_return session_.report_problems(queues_);
             if (completion_.is_done())
                 co_return report_end();
@@ -187,7 +187,7 @@ class waiter {
         for (const stats::queue_status& each : queues_) {
             report_stall(each);
             if (const std::string reason = stats::why_uncertain(each);
-                !reason.empty() && !each.is_mistaken())
+                !reason.empty() && !each.is_missing_or_forbidden())
                 log.warning_once(fmt::format("cannot know whether '{}' is done: {}; still waiting",
                                              each.queue, reason));
         }

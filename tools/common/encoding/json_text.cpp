@@ -47,11 +47,12 @@ bool is_utf8(std::string_view text) {
 
 /// The text is "[json.exception.parse_error.101] parse error at …: … - CAUSE; last read: '…'".
 std::string explain_json_error(const nlohmann::json::exception& why) {
-    std::string_view what = why.what();
-    what = what.substr(0, what.find("; last read"));
-    const std::size_t dash = what.find(" - ");
-    return dash == std::string_view::npos ? "this number is too large"
-                                          : fmt::format("not JSON: {}", what.substr(dash + 3));
+    std::string_view fault_text = why.what();
+    fault_text = fault_text.substr(0, fault_text.find("; last read"));
+    const std::size_t dash = fault_text.find(" - ");
+    return dash == std::string_view::npos
+               ? "this number is too large"
+               : fmt::format("not JSON: {}", fault_text.substr(dash + 3));
 }
 
 void append_json(std::string& out, const nlohmann::ordered_json& value) {

@@ -78,7 +78,7 @@ struct queue_status {
     /// True if `waiting` may well be too low, because no worker has named its queues.
     bool is_lower_bound() const { return waiting && names < name_source::workers; }
     /// True if the queue is missing or forbidden, which waiting will probably not change.
-    bool is_mistaken() const {
+    bool is_missing_or_forbidden() const {
         return state == queue_state::missing || state == queue_state::forbidden;
     }
     /// Adds up a field over the workers that have answered.

@@ -139,7 +139,7 @@ asio::awaitable<std::vector<std::string>> status_reader::find_all_queues() {
         return listing_.lacks_queue(name) || refusals_.find(name, clock::now()) != nullptr;
     });
     if (counted.size() >= many)
-        answers_ = co_await survey_side_by_side(control_, counted, false);
+        answers_ = co_await survey_in_parallel(control_, counted, false);
     co_return result;
 }
 

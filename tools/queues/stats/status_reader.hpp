@@ -1,7 +1,7 @@
 #pragma once
 
 #include <common/task_format/retry_delays.hpp>
-#include <queues/broker/side_by_side.hpp>
+#include <queues/broker/parallel_requests.hpp>
 #include <queues/stats/queue_status.hpp>
 #include <queues/stats/refusal_cache.hpp>
 #include <queues/stats/roll_call_locator.hpp>

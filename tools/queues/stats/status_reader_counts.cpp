@@ -141,7 +141,7 @@ asio::awaitable<void> status_reader::ask_ahead(std::set<std::string> queues, boo
         if (!seen_queues_.contains(name))
             unknown.push_back(name);
     }
-    queue_answers found = co_await survey_side_by_side(control_, unknown, needs_proof);
+    queue_answers found = co_await survey_in_parallel(control_, unknown, needs_proof);
     answers_.merge(found);
 }
 

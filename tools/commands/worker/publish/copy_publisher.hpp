@@ -5,7 +5,7 @@
 #include <common/task_format/task_copy.hpp>
 #include <queues/broker/advice.hpp>
 #include <queues/broker/control_channel.hpp>
-#include <queues/broker/high_priority_rungs.hpp>
+#include <queues/broker/high_priority_retries.hpp>
 
 #include <chrono>
 #include <functional>
@@ -73,7 +73,7 @@ class copy_publisher {
     copy_queues queues_;
     reporter& say_;
     handlers tell_;
-    high_priority_rungs high_priority_;
+    high_priority_retries high_priority_;
     async_mutex declaring_;                 // the failed queue
     std::set<std::string> declared_;        // queues, as far as we know
     std::map<std::string, advice> refused_; // rungs, and why; an administrator may do it

@@ -196,7 +196,7 @@ std::string monitor::why_not_ready(std::optional<std::size_t> only_for) const {
     if (is_failing_to_start(context_.intake.task_runner()))
         return "the handler cannot start; see the log";
     if (is_stuck())
-        return context_.over.control().is_blocked()
+        return context_.pool.control().is_blocked()
                    ? "all slots are stuck: the broker has a memory or disk alarm"
                    : "all slots are stuck: their tasks cannot be started or moved to "
                      "another queue; see the log";

@@ -57,7 +57,7 @@ asio::awaitable<std::optional<std::uint64_t>> dead_node_check::count_unexplained
 
     if (!reader_)
         reader_.emplace(
-            context_.over,
+            context_.pool,
             stats::reader_options{.retries = {},
                                   .after_roll_call = [](stats::queue_status&) { return false; }});
     const std::vector<std::string> names{queue_.name};
@@ -84,7 +84,7 @@ asio::awaitable<bool> dead_node_check::is_quorum_queue() {
         (queue_.traits.is_quorum && !context_.options.assumes_ordinary_queues))
         co_return true;
     const queue_kind kind =
-        co_await read_queue_kind(context_.over.main(), queue_.name, context_.over.broker());
+        co_await read_queue_kind(context_.pool.main(), queue_.name, context_.pool.broker());
     is_known_as_quorum_ = kind == queue_kind::other;
     if (kind == queue_kind::unknown)
         give_up("the type of the queue is unknown");

@@ -195,7 +195,7 @@ asio::awaitable<bool> empty_check::finds_no_task(work_queue& queue, step next) {
 /// idle at this point.
 asio::awaitable<bool> empty_check::are_retry_queues_empty(work_queue& queue) {
     bool are_empty = co_await queue.retries.are_empty();
-    if (context_.over.control().lacks_channel()) {
+    if (context_.pool.control().lacks_channel()) {
         const std::function<asio::awaitable<void>()> recheck = [&]() -> asio::awaitable<void> {
             are_empty = co_await queue.retries.are_empty();
         };

@@ -47,7 +47,7 @@ void pause_watch::set_announced(bool is_announced) {
 void pause_watch::on_delivery() {
     if (is_forbidden_ || borrows_channel_ || is_fresh() || is_stopped())
         return;
-    if (clock::now() >= expires_at() || context_.over.may_use_main())
+    if (clock::now() >= expires_at() || context_.pool.may_use_main())
         context_.intake.call(&scheduler::await_pause_check, queue_.number);
     if (!std::exchange(is_wanted_, true))
         wake();
@@ -56,7 +56,7 @@ void pause_watch::on_delivery() {
 asio::awaitable<void> pause_watch::run() {
     scheduling::backoff backoff = make_read_backoff();
     // If channels are short, a first check shows whether one is left for reading the marker.
-    is_wanted_ = is_wanted_ || context_.over.is_short_of_channels();
+    is_wanted_ = is_wanted_ || context_.pool.is_short_of_channels();
     while (!is_stopped()) {
         // A channel cannot be borrowed while a task waits on it, so a worker that has to borrow one
         // polls instead of waiting for a delivery.
@@ -81,7 +81,7 @@ asio::awaitable<void> pause_watch::check(bool may_borrow_channel) {
     is_checking_ = true;
     const bool is_read = co_await read();
     borrows_channel_ =
-        !is_read && context_.over.control().lacks_channel() && may_borrow_channel && !is_paused();
+        !is_read && context_.pool.control().lacks_channel() && may_borrow_channel && !is_paused();
     if (borrows_channel_) {
         if (queue_.pause_problem.empty()) // held tasks must run to free their channels
             context_.intake.call(&scheduler::set_paused, queue_.number, false);
@@ -114,7 +114,7 @@ asio::awaitable<bool> pause_watch::read() {
     // NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): it is read behind the catch
     bool has_marker = is_paused();
     try {
-        const side_channel channel = co_await context_.over.open_side_channel();
+        const side_channel channel = co_await context_.pool.open_side_channel();
         has_marker = co_await read_pause(channel, queue_.name);
         is_forbidden_ = false;
     } catch (const error& fault) {
@@ -133,8 +133,8 @@ asio::awaitable<bool> pause_watch::read() {
                                       queue_.name, shell_operands({queue_.name})));
         supervisor_.warn_of_unknown_traits(queue_.number);
     } else if (!has_marker && is_paused()) {
-        if (context_.over.is_short_of_channels())
-            co_await context_.over.await_closed_channels();
+        if (context_.pool.is_short_of_channels())
+            co_await context_.pool.await_closed_channels();
         context_.log.info(fmt::format("queue '{}' has been resumed", queue_.name));
     } else if (!has_marker && !queue_.pause_problem.empty()) {
         context_.log.info(fmt::format("queue '{}' is not paused", queue_.name));

@@ -1,7 +1,7 @@
 #pragma once
 
 #include <commands/worker/connections.hpp>
-#include <queues/broker/side_by_side.hpp>
+#include <queues/broker/parallel_requests.hpp>
 
 #include <string>
 
@@ -28,8 +28,8 @@ class queue_counter {
     bool lacks_connection() const { return pool_.is_sharing(purpose::control); }
     /// See tools::survey.
     asio::awaitable<queue_answer> survey(std::string queue);
-    asio::awaitable<queue_answers> survey_side_by_side(const std::vector<std::string>& queues) {
-        return tools::survey_side_by_side(pool_.control(), queues, false);
+    asio::awaitable<queue_answers> survey_in_parallel(const std::vector<std::string>& queues) {
+        return tools::survey_in_parallel(pool_.control(), queues, false);
     }
     /// Counts with a basic.get, which also restarts the timer of an `expires` policy.
     asio::awaitable<void> renew(std::string queue);

@@ -43,7 +43,7 @@ asio::awaitable<void> queue_sampler::sample(const work_queue& queue) {
                          clock::now());
     } catch (const error& refusal) {
         const bool is_unavailable = refusal.code() == reply_code::not_found || is_away(refusal);
-        health.on_refused(is_unavailable && !context_.over.control().is_blocked());
+        health.on_refused(is_unavailable && !context_.pool.control().is_blocked());
     }
 }
 
@@ -127,11 +127,11 @@ health::task_counts queue_sampler::counts(std::size_t queue) const {
 }
 
 std::string queue_sampler::problem(std::size_t queue) const {
-    const control_channel& control = context_.over.control();
+    const control_channel& control = context_.pool.control();
     const bool is_held_up = // through no fault of the queue
         !context_.counter.has_own_channel() &&
         (control.is_blocked() ||
-         (context_.over.is_short_of_channels() && control.awaits_confirm()));
+         (context_.pool.is_short_of_channels() && control.awaits_confirm()));
     return is_held_up ? "" : queues_[queue].problem(clock::now());
 }
 

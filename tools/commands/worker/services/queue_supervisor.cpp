@@ -33,7 +33,7 @@ queue_supervisor::queue_supervisor(const service_context& context,
                                    std::function<void(const advice&)> on_fatal)
     : service(context.executor),
       options_(context.options),
-      pool_(context.over),
+      pool_(context.pool),
       queues_(context.queues),
       driver_(context.intake),
       connection_(context.outages),

@@ -43,18 +43,18 @@ asio::awaitable<void> roll_call_probe::run() {
             if (is_waiting_)
                 co_await sleep_for(urgent_probe_interval);
         }
-        co_await context_.over.disconnect(purpose::probe); // other probes connect again
+        co_await context_.pool.disconnect(purpose::probe); // other probes connect again
     }
 }
 
 /// A queue that is gone counts as back, because the worker can declare it again.
 asio::awaitable<bool> roll_call_probe::is_back() {
     try {
-        const pooled_channel opened = co_await context_.over.open_channel(purpose::probe);
-        const side_channel channel(context_.over.control(), opened);
+        const pooled_channel opened = co_await context_.pool.open_channel(purpose::probe);
+        const side_channel channel(context_.pool.control(), opened);
         co_await read_queue_counts(channel, roll_call_queue_of(queue_.name));
     } catch (const error& fault) {
-        context_.over.make_room(fault);
+        context_.pool.make_room(fault);
         co_return is_channel_error(fault) && !is_away(fault);
     }
     co_return true;

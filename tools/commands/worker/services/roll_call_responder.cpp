@@ -85,7 +85,7 @@ asio::awaitable<void> roll_call_responder::run() {
 
 /// A refusal of the standby queue says nothing about the usual one.
 void roll_call_responder::on_failure(const error& fault) {
-    context_.over.make_room(fault);
+    context_.pool.make_room(fault);
     const bool is_final = is_final_refusal(fault) && !is_on_standby();
     has_given_up_ = has_given_up_ || is_final;
     if (is_final && !is_channel_error(fault))
@@ -146,7 +146,7 @@ asio::awaitable<void> roll_call_responder::declare_queue(std::chrono::millisecon
                                  .auto_delete = true,
                                  .arguments = plan.arguments().view()},
                                 time_max};
-    const side_channel channel = co_await context_.over.open_side_channel();
+    const side_channel channel = co_await context_.pool.open_side_channel();
     co_await channel.request(request);
     has_unused_queue_ = true;
 }
@@ -158,7 +158,7 @@ asio::awaitable<void> roll_call_responder::listen() {
                                    .delivery_count_max = question_count_max,
                                    .delivery_bytes_max = question_bytes_max};
     if (may_listen())
-        questions_ = co_await context_.over.main().open_consumer(address_, options);
+        questions_ = co_await context_.pool.main().open_consumer(address_, options);
     if (!may_listen())
         co_return;
     has_unused_queue_ = false;
@@ -193,7 +193,7 @@ asio::awaitable<void> roll_call_responder::answer(delivery question) {
 
 asio::awaitable<void> roll_call_responder::send_answers() {
     try {
-        const side_channel channel = co_await context_.over.open_side_channel(request_risk::alarm);
+        const side_channel channel = co_await context_.pool.open_side_channel(request_risk::alarm);
         const broker_version version = co_await context_.counter.version();
         table headers;
         if (version >= broker_version{3, 0, 0} && version < routes_direct_replies)
@@ -223,7 +223,7 @@ asio::awaitable<void> roll_call_responder::delete_if_unused() {
     const std::string name = address_;
     const spec::queue::delete_ request{.queue = name, .if_unused = true};
     try {
-        const side_channel channel = co_await context_.over.open_side_channel();
+        const side_channel channel = co_await context_.pool.open_side_channel();
         co_await channel.request(request);
     } catch (const error& fault) {
         context_.log.detail(fmt::format("'{}' stays: {}", name, fault.what()));
@@ -237,7 +237,7 @@ asio::awaitable<bool> roll_call_responder::give_up_queue() {
     probe_.cancel();
     const std::string name = address_;
     const spec::queue::delete_ request{.queue = name};
-    co_await context_.over.control().request(request);
+    co_await context_.pool.control().request(request);
     context_.log.warning(fmt::format("the broker's queue limit is reached; deleted '{}' to make "
                                      "room, so taskwire status no longer sees the workers",
                                      name));

@@ -22,7 +22,7 @@ asio::awaitable<void> roll_calls::join(service_group& services, std::deque<pause
         services.start(responders_.back().probe());
     }
     services.start(*this);
-    context_.over.control().on_queue_limit([this] { return give_up_a_queue(); });
+    context_.pool.control().on_queue_limit([this] { return give_up_a_queue(); });
     const auto deadline = clock::now() + joining_time_max;
     for (roll_call_responder& each : responders_)
         co_await each.await_first_try(deadline);
@@ -39,7 +39,7 @@ asio::awaitable<void> roll_calls::run() {
         co_await sleep_for(backoff.next());
         if (is_stopped() || !context_.outages.is_connected())
             continue;
-        const bool has_room = co_await context_.over.has_spare_channels(size() + channel_margin);
+        const bool has_room = co_await context_.pool.has_spare_channels(size() + channel_margin);
         if (has_room) {
             awaits_channels_ = false;
             set_channels_allowed(true);

@@ -13,7 +13,7 @@ struct service_context {
     strand executor;
     const worker_options& options;
     reporter& log;
-    connections& over;
+    connections& pool;
     connection_watch& outages;
     queue_counter& counter;
     work_queues& queues;

@@ -26,7 +26,7 @@ shared_limit::shared_limit(const service_context& context, scheduling::permit_po
       context_(context),
       pool_(pool),
       on_fatal_(std::move(on_fatal)),
-      client_(context.over,
+      client_(context.pool,
               {.queues = plan_limit_queues(context.options.limit_name, pool.limit().is_rate()),
                .records_starts = pool.limit().records_starts(),
                .must_exist = context.options.shared.must_exist,
@@ -107,7 +107,7 @@ asio::awaitable<void> shared_limit::check_permission() {
         context_.log.detail(
             fmt::format("cannot check the permission to publish: {}", fault.what()));
     }
-    co_await context_.over.control().disconnect(); // an alarm may have blocked it now
+    co_await context_.pool.control().disconnect(); // an alarm may have blocked it now
 }
 
 void shared_limit::fail_if_forbidden(const publish_outcome& outcome) {
@@ -226,7 +226,7 @@ void shared_limit::on_failure(const error& fault) {
     if (is_stopped())
         return;
     pool_.on_failure(clock::now());
-    context_.over.make_room(fault);
+    context_.pool.make_room(fault);
     const advice reason = explain(fault);
     problem_ = fmt::format("cannot check {}: {}", option(), reason.problem);
     const bool is_lasting =

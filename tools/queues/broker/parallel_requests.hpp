@@ -16,8 +16,8 @@ namespace taskwire::tools {
 using queue_request = std::function<asio::awaitable<bool>(side_channel, std::string)>;
 
 /// Returns true if the request has succeeded for all queues.
-asio::awaitable<bool> request_side_by_side(control_channel& control,
-                                           std::vector<std::string> queues, queue_request request);
+asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<std::string> queues,
+                                          queue_request request);
 
 using queue_answers = std::map<std::string, queue_answer>;
 
@@ -28,6 +28,6 @@ inline bool is_missing_in(const queue_answers& answers, const std::string& queue
 /// Runs survey() for each queue. The result has only queues that were counted, are missing, or have
 /// timed out.
 asio::awaitable<queue_answers>
-survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof);
+survey_in_parallel(control_channel& control, std::vector<std::string> queues, bool needs_proof);
 
 } // namespace taskwire::tools

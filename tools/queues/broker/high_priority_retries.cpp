@@ -1,4 +1,4 @@
-#include <queues/broker/high_priority_rungs.hpp>
+#include <queues/broker/high_priority_retries.hpp>
 
 #include <common/cli/shell_word.hpp>
 #include <queues/broker/queue_stats.hpp>
@@ -42,8 +42,8 @@ asio::awaitable<bool> find_or_declare(Connection& connection, planned_queue plan
 } // namespace
 
 template <class Connection>
-asio::awaitable<bool> high_priority_rungs::provide(Connection& connection, broker_version version,
-                                                   std::chrono::milliseconds time) {
+asio::awaitable<bool> high_priority_retries::provide(Connection& connection, broker_version version,
+                                                     std::chrono::milliseconds time) {
     if (!needs_high_priority_retry_queues(version))
         co_return false;
     std::string remedy = fmt::format("to see what is missing: taskwire topology --priorities {}",
@@ -63,8 +63,8 @@ asio::awaitable<bool> high_priority_rungs::provide(Connection& connection, broke
     co_return false;
 }
 
-asio::awaitable<void> high_priority_rungs::prepare(client connection,
-                                                   std::chrono::milliseconds time) {
+asio::awaitable<void> high_priority_retries::prepare(client connection,
+                                                     std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
     const table server = co_await connection.server_properties();
@@ -72,8 +72,8 @@ asio::awaitable<void> high_priority_rungs::prepare(client connection,
     usable_[time] = is_usable;
 }
 
-asio::awaitable<void> high_priority_rungs::prepare(control_channel& control,
-                                                   std::chrono::milliseconds time) {
+asio::awaitable<void> high_priority_retries::prepare(control_channel& control,
+                                                     std::chrono::milliseconds time) {
     if (is_prepared(time))
         co_return;
     const broker_version version = co_await control.version();
@@ -81,8 +81,8 @@ asio::awaitable<void> high_priority_rungs::prepare(control_channel& control,
     usable_[time] = is_usable;
 }
 
-retry_priority high_priority_rungs::choose(std::chrono::milliseconds time,
-                                           std::optional<std::uint8_t> priority) const {
+retry_priority high_priority_retries::choose(std::chrono::milliseconds time,
+                                             std::optional<std::uint8_t> priority) const {
     if (!is_high_priority(priority))
         return retry_priority::normal;
     const auto found = usable_.find(time);

@@ -20,9 +20,9 @@ namespace taskwire::tools {
 /// version needs no separate queue.
 /// *Lifetimes*: it must outlive its coroutines; the reporter is borrowed.
 /// *Thread safety*: none; everything on the strand.
-class high_priority_rungs {
+class high_priority_retries {
   public:
-    high_priority_rungs(std::string queue, bool may_create, reporter& log)
+    high_priority_retries(std::string queue, bool may_create, reporter& log)
         : queue_(std::move(queue)), may_create_(may_create), log_(log) {}
 
     /// Finds or declares the retry queue for `time`, unless it is_prepared().

@@ -1,4 +1,4 @@
-#include <queues/broker/side_by_side.hpp>
+#include <queues/broker/parallel_requests.hpp>
 
 #include <common/io/escalate.hpp>
 
@@ -9,8 +9,8 @@
 
 namespace taskwire::tools {
 
-asio::awaitable<bool> request_side_by_side(control_channel& control,
-                                           std::vector<std::string> queues, queue_request request) {
+asio::awaitable<bool> request_in_parallel(control_channel& control, std::vector<std::string> queues,
+                                          queue_request request) {
     constexpr std::size_t channel_count_max = 8; // a user's limit also covers that user's workers
     connection_pool& pool = control.pool();
     const auto may_overflow = [&pool](const std::string& name) {
@@ -55,7 +55,7 @@ asio::awaitable<bool> request_side_by_side(control_channel& control,
 }
 
 asio::awaitable<queue_answers>
-survey_side_by_side(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
+survey_in_parallel(control_channel& control, std::vector<std::string> queues, bool needs_proof) {
     queue_answers answers;
     const queue_request ask = [&](side_channel channel, std::string name) -> asio::awaitable<bool> {
         const auto timeout_at = std::chrono::steady_clock::now() + connection_pool::answer_time_max;
@@ -66,7 +66,7 @@ survey_side_by_side(control_channel& control, std::vector<std::string> queues, b
             answers.emplace(name, answer);
         co_return is_known;
     };
-    co_await request_side_by_side(control, std::move(queues), ask);
+    co_await request_in_parallel(control, std::move(queues), ask);
     co_return answers;
 }
 
