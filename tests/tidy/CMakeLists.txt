@@ -1,6 +1,7 @@
 # Style as a test, as far as a program can check it.
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 taskwire_add_test(tidy-style extra COMMAND ${python} ${here}/style_test.py ${PROJECT_SOURCE_DIR})
+taskwire_add_test(tidy-names extra COMMAND ${python} ${here}/names_test.py)
 taskwire_add_test(tidy-scripts extra COMMAND ${here}/scripts_test.sh ${PROJECT_SOURCE_DIR})
 # Checks only recently changed files; README.md says how to check all.
 taskwire_add_test(tidy-recent extra
