@@ -72,7 +72,8 @@ void scheduler::admit(task& held_task) {
         leases_.remove(facts.lease, now_);
     if (settle_if_known(held_task))
         return;
-    if (facts.is_cancelled)
+    // A worker that may not publish would requeue the task, and could receive it again at once.
+    if (facts.is_cancelled && !(drain_.returns_held_tasks && outbox_.is_forbidden()))
         return end_cancelled(held_task, {});
     held_task.crashes = history_.count_crashes(facts);
     if (held_task.may_have_crashed())

@@ -38,7 +38,7 @@ void scheduler::complete(task& held_task, task_end end, run_result result,
         attempt.stalls_at = now_ + unconfirmed_time_max;
     }
     enter(held_task, std::move(attempt));
-    const bool is_hurried = drain_.stopped_at && !options_.has_drain_timeout;
+    const bool is_hurried = drain_.is_aborted || (drain_.stopped_at && !options_.has_drain_timeout);
     publish(held_task, std::move(copies),
             is_hurried ? deadlines_after_stop() : outbox::deadlines{});
 }
