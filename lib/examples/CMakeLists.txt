@@ -13,3 +13,15 @@ foreach(name IN ITEMS back_pressure callbacks dead_letters dial_http dial_socks5
     set_target_properties(taskwire_example_${name} PROPERTIES OUTPUT_NAME ${name})
     target_link_libraries(taskwire_example_${name} PRIVATE taskwire::client)
 endforeach()
+
+# The programs of docs/tutorials.md. The target taskwire_tutorials builds them all.
+add_custom_target(taskwire_tutorials)
+add_dependencies(taskwire_tutorials taskwire_example_blocking_new_task
+    taskwire_example_blocking_worker)
+foreach(name IN ITEMS send receive emit_log receive_logs emit_log_direct receive_logs_direct
+        emit_log_topic receive_logs_topic rpc_server rpc_client publisher_confirms)
+    add_executable(taskwire_example_${name} EXCLUDE_FROM_ALL tutorials/${name}.cpp)
+    set_target_properties(taskwire_example_${name} PROPERTIES OUTPUT_NAME ${name})
+    target_link_libraries(taskwire_example_${name} PRIVATE taskwire::client taskwire_build)
+    add_dependencies(taskwire_tutorials taskwire_example_${name})
+endforeach()

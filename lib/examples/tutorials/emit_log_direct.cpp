@@ -1,0 +1,25 @@
+// Tutorial 4, routing: sends a log message with its severity as the routing key.
+#include <cstdlib>
+#include <iostream>
+#include <stdexcept>
+
+#include <taskwire/blocking.hpp>
+
+namespace spec = taskwire::spec;
+
+int main(int argc, char** argv) try {
+    if (argc != 3)
+        throw std::invalid_argument{"usage: emit_log_direct SEVERITY MESSAGE"};
+    const char* url = std::getenv("AMQP_URL");
+    const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
+
+    client.request(spec::exchange::declare{.exchange = "direct_logs", .type = "direct"});
+    const auto publisher = client.open_publisher();
+    const auto outcome = publisher.publish(
+        {.exchange = "direct_logs", .routing_key = argv[1], .mandatory = true}, {}, argv[2]);
+    std::cout << outcome << '\n';
+    return outcome.confirmed() ? 0 : 1;
+} catch (const std::exception& error) {
+    std::cerr << "emit_log_direct: " << error.what() << '\n';
+    return 1;
+}
