@@ -19,7 +19,7 @@ if(TASKWIRE_LIBRARY_TESTS_ONLY)
     set(folders support proto lib blocking testing loop)
 else()
     set(folders support proto simulation captures codegen lib tools broker interop blocking testing
-        loop released manual)
+        loop released manual tutorials)
     if(TASKWIRE_EXTRA_TESTS)
         list(APPEND folders oracles bench chaos everyday package platforms tidy mutations)
     endif()
