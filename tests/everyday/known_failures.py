@@ -1,4 +1,4 @@
-"""Reads the file `known-failures`, whose head describes its format."""
+"""Reads the files `known-failures` and `accepted-limits`. The head of the first describes their format."""
 import dataclasses
 import fnmatch
 import re
@@ -10,7 +10,7 @@ def is_listed(name, patterns):
 
 @dataclasses.dataclass
 class KnownFailure:
-    line: int
+    place: str  # FILE:LINE
     jobs: str
     sites: str
     versions: str
@@ -38,7 +38,7 @@ def read(path, job_names, site_names):
             for pattern in patterns.split(","):
                 if not fnmatch.filter(names, pattern):
                     raise SystemExit(f"{path}:{number}: '{pattern}' is none of {', '.join(names)}")
-        entry = KnownFailure(number, *fields)
+        entry = KnownFailure(f"{path.name}:{number}", *fields)
         for version in entry.versions.split(","):
             if "*" not in version and not re.fullmatch(r"\d+\.\d+", version):
                 raise SystemExit(f"{path}:{number}: '{version}' is not a version such as 3.10 or 4.*")

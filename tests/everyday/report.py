@@ -71,10 +71,10 @@ def print_surprises(results, known_failures, is_partial):
         trials = [each for each in results if known.applies_to(each) and each.is_complete]
         if trials and not any(known.covers(trial, *each) for trial in results for each in results[trial]):
             if known.frequency == "always" and not is_partial:
-                print(f"FAILED: known-failures:{known.line}: {known.checks} passes now; remove the line")
+                print(f"FAILED: {known.place}: {known.checks} passes now; remove the line")
                 is_as_known = False
             else:
-                print(f"known-failures:{known.line}: {known.checks} passed this time")
+                print(f"{known.place}: {known.checks} passed this time")
     return is_as_known
 
 

@@ -109,7 +109,8 @@ def run_jobs(program, version, folder, options, known):
 
 def main():
     options = parse_options()
-    known = known_failures.read(HERE / "known-failures", JOB_NAMES, SITE_NAMES)
+    known = [entry for name in ("known-failures", "accepted-limits")
+             for entry in known_failures.read(HERE / name, JOB_NAMES, SITE_NAMES)]
     program, earlier = find_or_build(options.program), options.against and find_or_build(options.against)
     version, earlier_version = version_of(program), earlier and version_of(earlier)
     with tempfile.TemporaryDirectory() as folder:

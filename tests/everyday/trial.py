@@ -146,7 +146,7 @@ class Trial:
 
     async def end_of_fetches(self, *workers):
         """A worker that has lost the race for a task cancels its consumer 100 ms later. A burst right after
-        `settle` would often cross that cancel, and cause the redelivery that `known-failures` lists."""
+        `settle` would often cross that cancel, and cause the redelivery that `accepted-limits` lists."""
         ends = asyncio.gather(*(each.proxy.end_of_consumers(self.queues) for each in workers))
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(ends, FETCH_MAX_S)
