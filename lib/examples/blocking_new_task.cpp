@@ -1,13 +1,13 @@
 // The producer of RabbitMQ's work-queue tutorial: blocking_new_task [TASK]
 #include <cstdlib>
 #include <iostream>
-
 #include <taskwire/blocking.hpp>
-
 int main(int argc, char** argv) try {
     const char* url = std::getenv("AMQP_URL");
     const taskwire::blocking::client client{url != nullptr ? url : "amqp://"};
-    client.request(taskwire::spec::queue::declare{.queue = "task_queue", .durable = true});
+    const taskwire::table quorum{{"x-queue-type", "quorum"}};
+    client.request(taskwire::spec::queue::declare{
+        .queue = "task_queue", .durable = true, .arguments = quorum});
     const auto publisher = client.open_publisher();
     const auto outcome = publisher.publish({.routing_key = "task_queue", .mandatory = true},
                                            {.delivery_mode = 2}, argc > 1 ? argv[1] : "hello");

@@ -20,7 +20,9 @@ asio::awaitable<void> send(std::string task) {
     const auto connection =
         co_await tw::connection::connect(co_await asio::this_coro::executor, options);
     const auto channel = co_await connection.open_channel();
-    co_await channel.request(tw::spec::queue::declare{.queue = "task_queue", .durable = true});
+    const tw::table quorum{{"x-queue-type", "quorum"}};
+    co_await channel.request(
+        tw::spec::queue::declare{.queue = "task_queue", .durable = true, .arguments = quorum});
 
     const auto publisher = co_await tw::publisher::open(connection);
     const auto outcome = co_await publisher.publish(

@@ -48,7 +48,7 @@ class Examples(unittest.TestCase):
                 self.assertIn(source, (LIB / "docs" / "blocking.md").read_text())
 
     def test_ctrl_c_ends_the_worker_after_the_task_in_hand(self):
-        self.queue("task_queue")
+        self.queue("task_queue", {"x-queue-type": "quorum"})
         task = "x" * 100_000  # more than a pipe holds: the worker is at it until we read
         self.assertEqual(run("new_task", task), (0, "confirmed\n", ""))
         worker = self.enterContext(subprocess.Popen([PROGRAMS / "blocking_worker"], text=True,

@@ -78,7 +78,7 @@ class Examples(unittest.TestCase):
                          ["Received a message: A short task.", "Done",
                           "Received a message: hello", "Done"])
         self.assertEqual(worker.interrupt(), 0)
-        self.assertEqual(ready_tasks(), [["0", "true", "classic"]])
+        self.assertEqual(ready_tasks(), [["0", "true", "quorum"]])
 
     def test_a_task_that_was_interrupted_is_not_lost(self):
         self.assertEqual(new_task("long" + "." * 100).returncode, 0)
@@ -87,7 +87,7 @@ class Examples(unittest.TestCase):
         self.assertEqual(worker.line(), "Received a message: long" + "." * 100)
         self.assertEqual(worker.interrupt(), 0)
         self.assertIsNone(worker.line())
-        self.assertEqual(ready_tasks(), [["1", "true", "classic"]])
+        self.assertEqual(ready_tasks(), [["1", "true", "quorum"]])
 
 
 class Overview(unittest.TestCase):

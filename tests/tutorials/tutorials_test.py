@@ -22,7 +22,7 @@ LIB = pathlib.Path(__file__).resolve().parents[2] / "lib"
 PAGE = (LIB / "docs/tutorials.md").read_text()
 PATIENCE_S = 60
 QUORUM = {"x-queue-type": "quorum"}
-QUEUES = {"hello": QUORUM, "task_queue": None, "rpc_queue": QUORUM}  # the page explains task_queue
+QUEUES = ("hello", "task_queue", "rpc_queue")
 EXCHANGES = {"logs": "fanout", "direct_logs": "direct", "topic_logs": "topic"}
 CONFIRMED = (0, "confirmed\n")
 RETURNED = (1, "returned: NO_ROUTE\n")
@@ -75,7 +75,7 @@ class Case(unittest.TestCase):
 
 class WithPika(Case):
     def declare(self, queue):
-        self.channel.queue_declare(queue, durable=True, arguments=QUEUES[queue])
+        self.channel.queue_declare(queue, durable=True, arguments=QUORUM)
 
     def temporary_queue(self, arguments=None):
         return self.channel.queue_declare("", exclusive=True, arguments=arguments).method.queue
