@@ -1,19 +1,15 @@
-# Pages of the public headers, from their /// comments: `cmake --build build/dev --target docs` writes
-# build/dev/html. Only where doxygen is installed.
-find_package(Doxygen QUIET)
-if(NOT DOXYGEN_FOUND)
-    return()
+# `cmake --build build/dev --target docs` writes the site into build/dev/html: the manual and the API
+# reference. Only this target needs its tools, which `tests/support/packages.sh docs` installs.
+set(site_work ${PROJECT_BINARY_DIR}/site)
+set(site_html ${PROJECT_BINARY_DIR}/html)
+add_custom_target(docs VERBATIM
+    COMMAND ${CMAKE_COMMAND} -E rm -rf ${site_work} ${site_html}
+    COMMAND ${CMAKE_COMMAND} -E make_directory ${site_work}/pages
+    COMMAND ${CMAKE_COMMAND} -E env PYTHONDONTWRITEBYTECODE=1
+        sphinx-build -q -W --keep-going -D release=${PROJECT_VERSION} -d ${site_work}/cache
+        -c ${PROJECT_SOURCE_DIR}/lib/packaging/site ${site_work}/pages ${site_html})
+
+# Only `cmake --install --component doc` installs it.
+if(TASKWIRE_INSTALL)
+    install(DIRECTORY ${site_html} DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT doc EXCLUDE_FROM_ALL)
 endif()
-set(DOXYGEN_PROJECT_BRIEF "${PROJECT_DESCRIPTION}")
-set(DOXYGEN_USE_MDFILE_AS_MAINPAGE lib/README.md)
-set(DOXYGEN_FILE_PATTERNS *.hpp)
-set(DOXYGEN_EXCLUDE_PATTERNS */detail/*)
-set(DOXYGEN_STRIP_FROM_PATH proto lib)
-set(DOXYGEN_EXTRACT_ALL YES)
-set(DOXYGEN_JAVADOC_AUTOBRIEF YES)
-set(DOXYGEN_BUILTIN_STL_SUPPORT YES)
-set(DOXYGEN_HAVE_DOT NO)
-set(DOXYGEN_GENERATE_LATEX NO)
-set(DOXYGEN_WARN_AS_ERROR FAIL_ON_WARNINGS)
-doxygen_add_docs(docs proto/taskwire lib/taskwire lib/README.md
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})

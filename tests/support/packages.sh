@@ -11,6 +11,7 @@ usage: packages.sh SET...
   broker   RabbitMQ, for a private node; its system service is not started
   fast-tests, default-tests, extra-tests
            what each tier of tests/run.sh needs besides; a tier includes those before it
+  docs     Doxygen and Sphinx, for the CMake target `docs`
   packaging what cpack needs for Debian packages
   recipes  Go, PostgreSQL and npm, for the programs in the manual
   arm64    the cross compiler
@@ -37,12 +38,14 @@ packages_of() {
         ;;
     extra-tests)
         packages_of default-tests
+        packages_of docs
         echo libbenchmark-dev librabbitmq-dev pkg-config strace valgrind clang-format-19 \
             clang-tidy-19 debootstrap faketime shellcheck flake8 mypy lowdown man-db zsh fish \
             lintian busybox-static python3-kubernetes python3-yaml git iproute2 prometheus \
             microsocks tinyproxy-bin socat nodejs php-cli ruby perl tmux python3-croniter \
             libuv1-dev qt6-base-dev
         ;;
+    docs) echo doxygen python3-sphinx python3-myst-parser furo ;;
     packaging) echo dpkg-dev file ;;
     recipes)
         echo golang-go postgresql
