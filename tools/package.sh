@@ -6,6 +6,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/tests/support/steps.sh"
 out=$root/build/packages
 log=$root/build/package.log
+site=$root/build/release/html
 
 usage() {
     cat <<'END'
@@ -14,7 +15,8 @@ usage: tools/package.sh [--arm64]
 Installs what is missing (Debian 12), and writes into build/packages:
 
   taskwire_*.deb, libtaskwire-dev_*.deb   for Debian 12 and later
-  taskwire-*-linux-*.tar.gz               static program, manual, completions, systemd unit
+  taskwire-doc_*.deb                      the manual and the API reference, as a site
+  taskwire-*-linux-*.tar.gz               static program, manual, site, completions, systemd unit
   SHA256SUMS
 
   --arm64   also the tarball for arm64, by Debian's cross compiler
@@ -26,9 +28,12 @@ pack_native() {
     step build
     quietly "$log" cmake -S "$root" --preset release
     quietly "$log" cmake --build "$build"
+    quietly "$log" cmake --build "$build" --target docs
     quietly "$log" cpack --config "$build/CPackConfig.cmake" -B "$out"
+    quietly "$log" cpack --config "$build/CPackConfig.cmake" -B "$out" -D CPACK_COMPONENTS_ALL=doc
     rm -r "$out/_CPack_Packages"
-    quietly "$log" "$root/tools/packaging/tarball.sh" "$build" "$(dpkg --print-architecture)" "$out"
+    quietly "$log" "$root/tools/packaging/tarball.sh" "$build" "$(dpkg --print-architecture)" \
+        "$out" "$site"
     step_done "Debian packages and static program"
 }
 
@@ -45,7 +50,7 @@ pack_arm64() {
         "-DOPENSSL_INCLUDE_DIR=$libraries/usr/include" \
         "-DOPENSSL_SSL_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libssl.a" \
         "-DOPENSSL_CRYPTO_LIBRARY=$libraries/usr/lib/aarch64-linux-gnu/libcrypto.a"
-    quietly "$log" "$root/tools/packaging/tarball.sh" "$build" arm64 "$out"
+    quietly "$log" "$root/tools/packaging/tarball.sh" "$build" arm64 "$out" "$site"
     step_done "static program"
 }
 
@@ -56,7 +61,7 @@ main() {
     *) usage >&2 && return 64 ;;
     esac
     step packages
-    "$root/tests/support/packages.sh" build packaging
+    "$root/tests/support/packages.sh" build docs packaging
     step_done "everything is installed"
     rm -rf "$out"
     mkdir -p "$out"

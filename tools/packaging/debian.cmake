@@ -1,4 +1,5 @@
-# `cpack` makes the Debian packages taskwire and libtaskwire-dev.
+# `cpack` makes the Debian packages taskwire and libtaskwire-dev. After the target `docs`,
+# `cpack -D CPACK_COMPONENTS_ALL=doc` makes taskwire-doc.
 set(TASKWIRE_PACKAGER "taskwire maintainers <maintainers@taskwire.example>" CACHE STRING
     "Who answers for the packages, with an address")
 set(CPACK_GENERATOR DEB)
@@ -31,4 +32,11 @@ set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS libssl-dev)
 set(CPACK_DEBIAN_DEV_DESCRIPTION
     "The headers and static libraries of the client for C++20 and Asio, with
 an in-process broker for unit tests, and packages for CMake and pkg-config.")
+
+set(CPACK_DEBIAN_DOC_PACKAGE_NAME taskwire-doc)
+set(CPACK_DEBIAN_DOC_PACKAGE_SECTION doc)
+set(CPACK_DEBIAN_DOC_PACKAGE_ARCHITECTURE all)
+set(CPACK_DEBIAN_DOC_DESCRIPTION
+    "The manual and the API reference as a searchable site that works offline.
+Open /usr/share/doc/taskwire/html/index.html in a browser.")
 include(CPack)

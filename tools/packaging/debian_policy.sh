@@ -14,11 +14,17 @@ document() { # document COMPONENT PACKAGE USED_PACKAGE...
         "$packager" "$(date -Ru -d "@${SOURCE_DATE_EPOCH:-$EPOCHSECONDS}")" | gzip -9n >"$doc/changelog.gz"
 }
 
-document dev libtaskwire-dev libasio-dev
-# The archive holds a part of Asio, and the next Debian has another version.
-mkdir "$stage/dev/usr/include/taskwire/bundled"
-cp -r "$asio/asio" "$asio/asio.hpp" "$stage/dev/usr/include/taskwire/bundled"
-find "$stage/dev" -name '*.a' -exec strip --strip-debug {} +
+if [[ -d $stage/dev ]]; then
+    document dev libtaskwire-dev libasio-dev
+    # The archive holds a part of Asio, and the next Debian has another version.
+    mkdir "$stage/dev/usr/include/taskwire/bundled"
+    cp -r "$asio/asio" "$asio/asio.hpp" "$stage/dev/usr/include/taskwire/bundled"
+    find "$stage/dev" -name '*.a' -exec strip --strip-debug {} +
+fi
+
+if [[ -d $stage/doc ]]; then
+    document doc taskwire-doc furo sphinx-common python3-pygments
+fi
 
 if [[ -d $stage/tools ]]; then
     document tools taskwire libasio-dev libcli11-dev libfmt-dev libhttp-parser-dev \
