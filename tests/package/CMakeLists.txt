@@ -21,6 +21,9 @@ foreach(way IN ITEMS installed fetched)
         PROPERTIES TIMEOUT 900)
 endforeach()
 
+taskwire_add_test(package-site extra GROUP release
+    COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/site_test.py ${CMAKE_BINARY_DIR})
+
 if(TASKWIRE_SANITIZE OR TASKWIRE_SHARED_FMT OR NOT TASKWIRE_BUILD_TOOLS)
     return() # these builds have no static program
 endif()
@@ -40,4 +43,4 @@ foreach(part IN ITEMS debian install static)
 endforeach()
 # They all write the build folder's list of installed files.
 set_tests_properties(package-debian package-install package-static package-consumer.installed
-    PROPERTIES RESOURCE_LOCK install_manifest)
+    package-site PROPERTIES RESOURCE_LOCK install_manifest)
