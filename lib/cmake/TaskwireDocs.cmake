@@ -1,5 +1,5 @@
-# `cmake --build build/dev --target docs` writes the site into build/dev/html: the manual and the API
-# reference. Only this target needs its tools, which `tests/support/packages.sh docs` installs.
+# `cmake --build build/dev --target docs` writes the site into build/dev/html: the manual and the
+# API reference. Only this target needs the tools that `tests/support/packages.sh docs` installs.
 set(site_work ${PROJECT_BINARY_DIR}/site)
 set(site_html ${PROJECT_BINARY_DIR}/html)
 add_custom_target(docs VERBATIM
@@ -11,5 +11,6 @@ add_custom_target(docs VERBATIM
 
 # Only `cmake --install --component doc` installs it.
 if(TASKWIRE_INSTALL)
-    install(DIRECTORY ${site_html} DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT doc EXCLUDE_FROM_ALL)
+    install(DIRECTORY ${site_html} DESTINATION ${CMAKE_INSTALL_DOCDIR}
+        COMPONENT doc EXCLUDE_FROM_ALL)
 endif()

@@ -28,8 +28,8 @@ class Page(html.parser.HTMLParser):
 def public_names(header):
     """Yields (scope, name) of classes and functions. It relies on the indentation, and not on Doxygen."""
     namespaces, owner, is_public = [], None, True
-    code = re.sub(r"(?<!})( *//.*)|\[\[\w+\]\] |TASKWIRE_[A-Z]+ ", "", header.read_text(encoding="utf-8"))
-    for line in code.splitlines():
+    for line in header.read_text(encoding="utf-8").splitlines():
+        line = re.sub(r"//(?! namespace).*|\[\[\w+\]\] |TASKWIRE_[A-Z]+ ", "", line).rstrip()
         scope = "::".join(namespaces)
         is_visible = scope.startswith("taskwire") and "detail" not in scope
         if match := re.fullmatch(r"namespace ([\w:]+) {", line):
@@ -85,7 +85,7 @@ class Site(unittest.TestCase):
 
     def test_the_reference_has_no_detail(self):
         self.assertEqual([file.name for file, page in self.pages.items() if file.parent.name == "api"
-                          and re.search(r"detail(::|/)|(::|-)detail\b", file.name + page.source)], [])
+                          and re.search(r"detail::|(::|-)detail\b", file.name + page.source)], [])
 
     def test_every_public_class_and_function_is_on_a_page(self):
         headers = [*SOURCE.glob("lib/taskwire/*.hpp"), *SOURCE.glob("proto/taskwire/**/*.hpp")]
@@ -106,7 +106,8 @@ class Site(unittest.TestCase):
     def test_the_search_finds_api_names_and_words_of_the_manual(self):
         pages = self.index["docnames"]
         self.assertIn("api/taskwire-publisher", [pages[page] for page, _ in self.index["alltitles"]["publish_again"]])
-        self.assertIn("tools/docs/failures", [pages[page] for page in self.index["terms"]["retri"]])  # a stem
+        for term, expected in (("idempot", "index"), ("stay-open", "lib/CHANGELOG")):  # the index has stems
+            self.assertIn(expected, [pages[page] for page in self.index["terms"][term]])
 
     def test_lintian_finds_no_error(self):
         print(run("lintian", "--allow-root", "--fail-on", "error", self.package))

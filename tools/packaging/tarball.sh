@@ -14,6 +14,7 @@ cp "$build"/tools/static/taskwire "$stage/$name/bin"
     libhttp-parser-dev nlohmann-json3-dev libssl-dev libc6 libstdc++6
 if (($# > 3)); then
     cp -r "$4" "$stage/$name/share/doc/taskwire/html"
-    "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" furo sphinx-common python3-pygments
+    "$(dirname "$0")/licences.sh" "$stage/$name/share/doc/taskwire" furo sphinx-common \
+        python3-pygments
 fi
 tar -C "$stage" --sort=name --owner=0 --group=0 --mode=u=rwX,go=rX -czf "$3/$name.tar.gz" "$name"

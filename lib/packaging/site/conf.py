@@ -4,6 +4,8 @@ import re
 import sys
 from typing import Any
 
+from sphinx.search.en import SearchEnglish
+
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 sys.path.insert(0, str(HERE))
@@ -21,7 +23,7 @@ suppress_warnings = ["misc.highlighting_failure"]
 html_theme = "furo"
 html_static_path = ["site.css"]
 html_css_files = ["site.css"]
-html_search_scorer = str(HERE / "scorer.js")
+html_search_scorer = str(HERE / "search.js")
 html_show_search_summary = False  # a page from file:// may not read other pages
 html_show_copyright = False
 html_copy_source = False
@@ -30,6 +32,13 @@ html_use_index = False
 # Debian's furo.js is a module, which browsers do not load from file://. The theme works without it.
 UNUSED_SCRIPTS = ("scripts/furo.js", "scripts/gumshoe-patched.js", "jquery.js", "underscore.js",
                   "_sphinx_javascript_frameworks_compat.js")
+
+
+class EnglishWithOptions(SearchEnglish):
+    """Indexes an option such as --stay-open as one word too. search.js splits queries to match."""
+
+    def split(self, text: str) -> list[str]:
+        return super().split(text) + re.findall(r"--(\w+(?:-\w+)+)", text)
 
 
 def write_sources(app: Any, config: Any) -> None:
@@ -58,6 +67,7 @@ def tidy_theme(app: Any, error: Exception | None) -> None:
 
 
 def setup(app: Any) -> None:
+    app.add_search_language(EnglishWithOptions)
     app.connect("config-inited", write_sources)
     app.connect("html-page-context", omit_scripts)
     app.connect("build-finished", tidy_theme)

@@ -16,6 +16,12 @@ SECTIONS = {"typedef": "Types", "enum": "Enumerations", "variable": "Values", "f
             "friend": "Functions"}
 UNSPECIFIED = "<em>unspecified</em>"
 LINE_WIDTH = 84
+INTRODUCTION = """
+These names are in the namespace `taskwire`. Start with [`client`](taskwire-client.md) for Asio,
+[`blocking::client`](taskwire-blocking-client.md) for ordinary threads, or
+[`loop_client`](taskwire-loop_client.md) for your own event loop. The AMQP methods are in
+[`spec`](taskwire-spec.md). [The library's manual](../lib/README.md) explains how to use them.
+"""
 
 
 def plain(element: Element | None) -> str:
@@ -198,7 +204,7 @@ class Reference:
             header = attribute(compound, "location", "file")
             text += raw(entry("declaration", f"#include &lt;{header}&gt;\n\n{self.template_head(compound)}"
                               f"{compound.get('kind')} {html.escape(name)}{' : ' if bases else ''}{', '.join(bases)};"))
-        text += raw(self.description(compound))
+        text += INTRODUCTION if name == "taskwire" else raw(self.description(compound))
         namespaces = [each for each in inner if each.get("kind") == "namespace"]
         text += self.summary("Namespaces", namespaces)
         text += self.summary("Classes", [each for each in inner if each not in namespaces and not is_inline(each)])

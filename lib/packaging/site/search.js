@@ -8,3 +8,7 @@ var Scorer = {
         return page.startsWith("api/") ? score * 0.9 : score;
     },
 };
+
+// An option such as --stay-open is one word.
+var splitQuery = (query) =>
+    (query.match(/--\w+(-\w+)+|[\p{L}\p{N}_]+/gu) ?? []).map((word) => word.replace(/^--/, ""));
