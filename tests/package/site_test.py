@@ -46,8 +46,8 @@ def public_names(header):
         elif match := re.fullmatch(r" {0,2}(public|protected|private):", line):
             is_public = match[1] == "public"
         elif is_visible and is_public and "detail::" not in line.partition("{")[0]:
-            match = re.match(("    " if owner else "") + r"\w[^=(){]*[ &*](\w+)\(", line)
-            if match and match[1] not in ("decltype", "bool", "void", "requires"):
+            match = re.match(("    " if owner else "") + r"(?!.*operator)\w[^=(){]*[ &*](\w+)\(", line)
+            if match and match[1] not in ("decltype", "void", "requires"):
                 yield f"{scope}::{owner}" if owner else scope, match[1]
 
 
