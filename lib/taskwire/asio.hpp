@@ -1,6 +1,6 @@
 #pragma once
 
-/// The parts of Asio that the client uses.
+// The parts of Asio that the client uses.
 
 #include <asio/any_io_executor.hpp>
 #include <asio/associated_allocator.hpp>

@@ -17,7 +17,7 @@ namespace taskwire {
 /// *Lifetimes*: handles are cheap and share the connection, which closes when the last handle on it
 /// or on one of its channels is gone. Destructors never block.
 /// *Thread safety*: may be used from any thread.
-/// *Errors*: see `detail/initiate.hpp`; `error::reason()` tells why the connection died.
+/// *Errors*: see "Errors" in the manual; `error::reason()` tells why the connection died.
 class connection {
   public:
     connection() = default;

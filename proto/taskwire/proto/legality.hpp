@@ -6,7 +6,9 @@
 #include <taskwire/enum_name.hpp>
 #include <taskwire/spec.gen.hpp>
 
-/// Which method a server may send when. The one place where this is written down.
+// Which method a server may send when. The one place where this is written down.
+
+/// The protocol's state machines, without I/O.
 namespace taskwire::proto {
 
 /// The state of a connection.
