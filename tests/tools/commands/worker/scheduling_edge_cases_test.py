@@ -343,7 +343,7 @@ class BrokerTrouble(OwnBrokerCase, SchedulingCase):
         err = self.hear(worker, "trying again")
         self.assertIn(self.other, err)
         # Next, the worker consumes briefly, for the sake of federated queues. A task that arrives while it cancels
-        # that consumer is redelivered (see tests/everyday/known-failures), so wait for the poll that follows.
+        # that consumer is redelivered (see tests/everyday/accepted-limits), so wait for the poll that follows.
         while "poll queue 1" not in err.partition("fetch 1 from queue 1")[2]:
             err += self.hear(worker, "\n")
         self.fill(self.queue, range(20))
