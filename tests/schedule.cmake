@@ -13,7 +13,7 @@ set(tests_over_a_minute fuzz package-static package-debian released.headers tidy
     worker-stop_with_broken_output worker-unresponsive_broker)
 set(tests_over_ten_seconds captures captures-rest lib.client lib.loss blocking.scripted
     blocking.slow-exit tools.process manual.recipes chaos.schedule_deploys v5.peers v5.management
-    testing.in-process broker.recovery
+    testing.in-process broker.recovery package-site
     broker-hosted_policies broker-password_rotation broker-server_settings cancel-queued_and_running
     commands-beside_live_workers commands-result_faults failed-list_retry_remove
     management-http_client management-queue_listing pause_resume-workers_and_outages
